@@ -6,6 +6,7 @@
 mod compat;
 pub mod journal;
 pub mod ledger_log;
+pub mod payments;
 mod spec;
 pub mod sportsbook;
 pub mod stats;
@@ -19,6 +20,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use stakehold_raft::CellId;
 
+use self::payments::PaymentRequest;
 pub use self::{
     compat::for_first_release,
     spec::{Access, Kind, Retry, RoutingKey, Spec},
@@ -37,6 +39,7 @@ use crate::domain::{
     options::{MarketOptions, NonRunners},
     order_details::{OrderDetail, OrderFacts, OrderRefs},
     paging::Paged,
+    payments::{Flow, PaymentKey, PaymentView},
     protection::{ProtectionChange, ProtectionView},
     sportsbook::HouseTotals,
     starting_price::StartingPrices,
@@ -403,6 +406,7 @@ pub enum Request {
     },
     /// Returns [`Response::Sportsbook`].
     Sportsbook(Box<sportsbook::BookRequest>),
+    Payment(PaymentRequest),
 }
 
 impl Request {
@@ -440,14 +444,22 @@ impl Request {
 
     /// Whether the request moves money in a way that a second exchange could repeat or contradict.
     pub(crate) fn pays_out(&self) -> bool {
-        matches!(self, Self::Withdraw { .. } | Self::Settle { .. } | Self::Resettle { .. } | Self::Finalise { .. })
+        self.withdraws() || matches!(self, Self::Settle { .. } | Self::Resettle { .. } | Self::Finalise { .. })
+    }
+
+    /// Whether the request takes money out of a wallet, at once or through a provider.
+    pub(crate) fn withdraws(&self) -> bool {
+        matches!(self, Self::Withdraw { .. } | Self::Payment(PaymentRequest::Begin { flow: Flow::Withdrawal, .. }))
     }
 
     /// Whether the request is recorded as an act, or subject to the four-eyes policy.
     pub fn is_administrative(&self) -> bool {
         let spec = self.spec();
         (spec.access == Access::Operator && spec.kind != Kind::Read)
-            || matches!(self, Self::Withdraw { .. } | Self::Protect { .. })
+            || matches!(
+                self,
+                Self::Withdraw { .. } | Self::Protect { .. } | Self::Payment(PaymentRequest::Begin { .. })
+            )
     }
 
     /// Whether the request changes nothing, so that its outcome is never unknown.
@@ -499,6 +511,8 @@ pub enum Response {
     CashedOut(CashedOut),
     CashOutQuote(Quote),
     Sportsbook(Box<sportsbook::BookResponse>),
+    Payment(Box<PaymentView>),
+    Payments(Paged<PaymentView, PaymentKey>),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

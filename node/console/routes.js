@@ -35,6 +35,8 @@ const staffScreen = lazy(() => import("./staff/list.js"), "staffScreen");
 const personScreen = lazy(() => import("./staff/person.js"), "personScreen");
 const casesScreen = lazy(() => import("./cases/queue.js"), "casesScreen");
 const caseScreen = lazy(() => import("./cases/case.js"), "caseScreen");
+const paymentsScreen = lazy(() => import("./payments/all.js"), "paymentsScreen");
+const ownPaymentsScreen = lazy(() => import("./payments/own.js"), "ownPaymentsScreen");
 const limitsScreen = lazy(() => import("./protection/screen.js"), "limitsScreen");
 const sportsbookScreen = lazy(() => import("./sportsbook/screen.js"), "sportsbookScreen");
 const ticketsScreen = lazy(() => import("./sportsbook/tickets.js"), "ticketsScreen");
@@ -58,6 +60,7 @@ export const ROUTES = [
   { path: "/operator/sportsbook", screen: houseScreen, right: "readSportsbook", tab: "Sportsbook" },
   { path: "/operator/accounts", screen: accountsScreen, right: "readAccounts", tab: "Accounts" },
   { path: "/operator/accounts/(\\d+)", screen: accountDetailScreen, right: "readAccounts" },
+  { path: "/operator/payments", screen: paymentsScreen, right: "readAccounts", tab: "Payments" },
   { path: "/operator/cases", screen: casesScreen, right: "readCases", tab: "Cases" },
   { path: "/operator/cases/(\\d+)", screen: caseScreen, right: "readCases" },
   { path: "/operator/approvals", screen: approvalsScreen, right: "oversee", tab: "Approvals" },
@@ -74,6 +77,7 @@ export const ROUTES = [
   { path: "/sportsbook/tickets(/final)?", screen: ticketsScreen, right: "ownAccount" },
   { path: "/positions", screen: positionsScreen, right: "ownAccount", tab: "Positions" },
   { path: "/account", screen: accountScreen, right: "ownAccount", tab: "Account" },
+  { path: "/payments", screen: ownPaymentsScreen, right: "ownAccount", tab: "Payments" },
   { path: "/limits", screen: limitsScreen, right: "ownAccount", tab: "Limits" },
   { path: "/security", screen: securityScreen, right: "ownLogin", tab: "Security" },
 ];

@@ -10,6 +10,7 @@ mod catalogue;
 mod clients;
 mod logins;
 mod operator;
+mod payments;
 mod products;
 mod protection;
 mod records;
@@ -53,6 +54,8 @@ const PRODUCT_EPISODES: u64 = 6;
 const PLAIN_EPISODES: u64 = 15;
 /// Names the dice that say whether an episode's clients are exacting.
 const EXACTING: u64 = 0x0DDC_11E7;
+/// Names the dice of the world with [`payments`].
+const PAYMENTS: u64 = 0x9A_1D;
 /// Names the dice that say when a cell gets the newest format.
 const RAISES: u64 = 0xF0_12A7;
 /// Names the dice that say when a message is changed on its way.
@@ -83,6 +86,17 @@ pub struct Episode {
     pub entries: u64,
     /// Items that were commands.
     pub commands: u64,
+}
+
+impl Episode {
+    /// Adds the totals of another world of the same seed.
+    fn add(&mut self, other: Self) {
+        self.entries += other.entries;
+        self.commands += other.commands;
+        for (what, times) in other.counts {
+            *self.counts.entry(what).or_default() += times;
+        }
+    }
 }
 
 /// An episode in which something was that must never be.
@@ -136,7 +150,14 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }
-    sportsbook::episode(seed, steps, watch, run.run(seed, steps)?)
+    let has_payments = run.has_products && watch == Watch::All;
+    let mut episode = run.run(seed, steps)?;
+    // A separate world, so that the first stays as the museum knows it.
+    if has_payments {
+        let paying = Run { has_payments: true, ..Run::new(rng::of(seed, &[PAYMENTS]), watch) };
+        episode.add(paying.run(seed, steps / 2)?);
+    }
+    sportsbook::episode(seed, steps, watch, episode)
 }
 
 #[derive(Debug)]
@@ -150,6 +171,8 @@ struct Run {
     has_catalogue: bool,
     has_products: bool,
     has_tickets: bool,
+    has_payments: bool,
+    outside: payments::Outside,
     world: World,
     watch: Watch,
     oracles: Oracles,
@@ -228,6 +251,8 @@ impl Run {
             has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
             has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
             has_tickets: false,
+            has_payments: false,
+            outside: payments::Outside::default(),
             rng,
             watch,
             oracles: match watch {
@@ -278,6 +303,9 @@ impl Run {
         }
         if self.has_tickets {
             self.trade_tickets();
+        }
+        if self.has_payments {
+            self.make_payments();
         }
         self.now += self.rng.below(8);
         match self.rng.below(1000) {
@@ -521,6 +549,9 @@ impl Run {
 
     /// When faults stop, everything comes to rest (L1), and every penny is accounted for.
     fn end(&mut self) {
+        if self.has_payments {
+            self.settle_payments();
+        }
         // Nobody's instruction waits for money any more.
         self.now += LIFE.end;
         self.drain();

@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 41] = [
+const EXPECTED: &[&str] = &[
     "message",
     "restart",
     "forged",
@@ -29,6 +29,10 @@ const EXPECTED: [&str; 41] = [
     "sealed",
     "collect",
     "in debt",
+    "deposit ended",
+    "withdrawal ended",
+    "paid and timed out",
+    "disputed",
     "heartbeat expired",
     "replaced",
     "batched",
@@ -77,7 +81,7 @@ fn the_invariants_hold_whatever_comes_in_whatever_order() {
     println!("{steps} steps, {commands} commands: {counts:?}");
     // What never happened was not tested.
     if steps >= STEPS {
-        for what in EXPECTED {
+        for &what in EXPECTED {
             let times = counts.get(what).copied().unwrap_or_default();
             assert!(times >= 20, "{what:?} hardly happened: {counts:?}");
         }

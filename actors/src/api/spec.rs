@@ -94,6 +94,7 @@ impl Request {
                 let cost = 1 + limit as usize / STATEMENT_LINES_PER_REQUEST;
                 (Account(account), Owner(account), Read, Idempotent, None, cost)
             }
+            Self::Payment(ref request) => request.properties(HEAVY_COST),
             Self::Heartbeat { account, .. } => (Account(account), Owner(account), Write, Idempotent, None, 1),
 
             Self::CreateMarket { ref definition, ref reference }
@@ -217,6 +218,7 @@ impl Request {
             | Self::ReplaceWith { reference, .. }
             | Self::ReplaceAll { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
+            Self::Payment(request) => request.reference_mut(),
             Self::PlaceBatch(batch) => Some(&mut batch.reference),
             Self::CashOut(call) => Some(&mut call.reference),
             Self::Amend(call) => call.reference.as_mut(),

@@ -1,6 +1,6 @@
 //! The limits of catalogue entries, order references, filters and pages.
 
-use super::{ApiError, Request};
+use super::{ApiError, Request, payments::PaymentRequest};
 use crate::domain::{
     batch::{CHANGES_MAX, check_count},
     cash_out::check_share,
@@ -30,6 +30,7 @@ impl Request {
             Self::ListEvents { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
             Self::FindMarkets { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
             Self::ClearedMarkets { limit, .. } => within("limit", *limit, 1..=ROWS_MAX),
+            Self::Payment(PaymentRequest::List(query)) => within("limit", query.limit, 1..=ROWS_MAX),
             Self::MarketOrders { page, .. } => within("limit", page.limit, 1..=PAGE_MAX),
             Self::Trades { query, .. } => within("limit", query.limit, 1..=PAGE_MAX),
             Self::Depth { depth, .. } => require(*depth != Some(0), "depth", "must be at least 1"),
@@ -40,6 +41,7 @@ impl Request {
             | Self::GetAccount { .. }
             | Self::Deposit { .. }
             | Self::Withdraw { .. }
+            | Self::Payment(_)
             | Self::SetAccountCap { .. }
             | Self::SetAccountDiscount { .. }
             | Self::Statement { .. }

@@ -1,6 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
+//! - Payments through a provider: `payments`, `payment_postings`.
 //! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
@@ -38,6 +39,8 @@ mod logins;
 mod markets;
 mod order_details;
 mod orders;
+mod payment_postings;
+mod payments;
 mod prefetch;
 mod protection;
 mod recovery;
@@ -93,6 +96,7 @@ use super::{
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
     order_locator::OrderLocator,
+    payments::Payments,
     protection::Protections,
     references::References,
     sportsbook::state::Sportsbook,
@@ -157,6 +161,7 @@ pub struct Cell {
     results: Buckets<AccountId, Results>,
     locator: Arc<OrderLocator>,
     logins: Logins,
+    payments: Payments,
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
@@ -245,6 +250,7 @@ impl Cell {
             results: Buckets::default(),
             locator: Arc::default(),
             logins: Logins::default(),
+            payments: Payments::default(),
             admin: AdminState::default(),
             protections: Protections::default(),
             cases: Arc::default(),
@@ -374,6 +380,7 @@ impl Cell {
                 self.begin_reconciliation(ctx, market, Market::reconcile)
             }
             Command::Login(command) => self.change_login(ctx.stamp, *command),
+            Command::Payment(command) => self.payment_command(ctx, *command),
             Command::By(attributed) => self.attributed(ctx, *attributed),
             Command::Admin(_) => Err(Refusal::WrongState),
             Command::Decide(decision) => self.decide_approval(ctx, *decision),

@@ -20,6 +20,7 @@ use super::{
     login::{LoginCommand, LoginOutcome},
     options::{MarketOptions, NonRunners},
     order_details::OrderRefs,
+    payments::PaymentCommand,
     protection::ProtectionChange,
     sportsbook::{BookCommand, BookMessage, TicketId},
     types::{
@@ -386,6 +387,8 @@ pub enum Command {
     },
     /// Before format 11, this gives `WRONG_STATE`.
     Sportsbook(Box<BookCommand>),
+    /// Goes to the account's cell. Before format 11, this gives `WRONG_STATE`.
+    Payment(Box<PaymentCommand>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -89,6 +89,9 @@ pub const ADMIN: u16 = 11;
 /// A cell enforces [limits, time-outs and exclusions](super::protection).
 pub const PROTECTION: u16 = 11;
 
+/// A cell keeps [payments](super::payments).
+pub const PAYMENTS: u16 = 11;
+
 /// A cell keeps [cases](super::cases) and their holds.
 pub const CASES: u16 = 11;
 

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, plain};
 
 use super::{
+    payments::Provider,
     sportsbook::TicketId,
     types::{AccountId, MarketId, Minor},
 };
@@ -46,6 +47,10 @@ pub enum Account {
     Ticket(TicketId, AccountId),
     /// This cell's result from tickets. It can be negative.
     Book,
+    /// Payouts minus net deposits through this provider. It is a part of [`Totals::external`].
+    Provider(Provider),
+    /// Withdrawals that the provider has not paid yet. They are a part of [`Totals::held`].
+    Payout(AccountId),
 }
 
 /// One posting: `amount` (never negative) moves from `debit` to `credit`.
@@ -100,11 +105,11 @@ impl Totals {
     /// The running total of an account's class.
     pub fn class(&mut self, account: Account) -> &mut i128 {
         match account {
-            Account::External => &mut self.external,
+            Account::External | Account::Provider(_) => &mut self.external,
             Account::Wallet(_) => &mut self.wallet,
             Account::Owed(_) => &mut self.owed,
             Account::Margin(..) | Account::Ticket(..) => &mut self.margin,
-            Account::Held(..) => &mut self.held,
+            Account::Held(..) | Account::Payout(_) => &mut self.held,
             Account::Clearing(_) => &mut self.clearing,
             Account::Commission => &mut self.commission,
             Account::Rounding | Account::Cross | Account::Book => &mut self.rounding,

@@ -9,6 +9,7 @@
 //! - Fixed-odds tickets: [`sportsbook`].
 //! - Staff, approvals and the record of acts: [`admin`].
 //! - Suspected fraud and holds: [`cases`]. Limits and exclusion: [`protection`].
+//! - Deposits and withdrawals through a provider: [`payments`].
 //! - What a cell stores for the signed Merkle tree over its records: [`ledger_log`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
@@ -59,6 +60,7 @@ pub mod order_locator;
 pub mod packed;
 pub mod paging;
 mod participants;
+pub mod payments;
 pub mod position;
 mod prefetch;
 pub mod protection;

@@ -77,7 +77,8 @@ pub enum Record {
     },
     /// A case when it is opened, and after each review.
     Case(Box<Case>),
-    /// A deposit or a withdrawal. Its postings follow.
+    /// A deposit, a withdrawal, or a later step of one. Its postings follow. Through a provider, the reference is the
+    /// [payment's id](super::payments::PaymentId).
     Payment {
         account: AccountId,
         kind: PaymentKind,
@@ -98,10 +99,23 @@ pub enum LoginKind {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum PaymentKind {
     Deposit,
+    /// An instant withdrawal, without a provider.
     Withdrawal,
+    Refund,
+    Chargeback,
+    /// A dispute was won, or replaced by a refund.
+    ChargebackReversal,
+    /// The money has left the wallet, and is still in the exchange.
+    PayoutRequest,
+    /// The provider has paid.
+    Payout,
+    /// The money of a request is back in the wallet.
+    PayoutFailure,
+    /// The money of a payout is back in the wallet.
+    PayoutReturn,
 }
 
 /// One side of a match. It does not name the other side.

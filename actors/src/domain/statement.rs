@@ -33,6 +33,10 @@ pub enum LineKind {
     Settle,
     Correct,
     Collect,
+    /// A debit: a deposit was refunded or charged back, or a failed withdrawal was paid after all.
+    Reversal,
+    /// A credit: a withdrawal failed or came back, or a dispute was won.
+    Repayment,
 }
 
 impl LineKind {
@@ -46,6 +50,8 @@ impl LineKind {
             LineKind::Settle => "settle",
             LineKind::Correct => "correct",
             LineKind::Collect => "collect",
+            LineKind::Reversal => "reversal",
+            LineKind::Repayment => "repayment",
         }
     }
 }

@@ -357,6 +357,10 @@ pub enum Refusal {
     UnknownTicket,
     NoOddsFeed,
     InvalidPlaceMarket,
+    UnknownPayment,
+    NoProvider,
+    TooManyPayments,
+    PaymentDecided,
 }
 
 impl Refusal {
@@ -445,6 +449,12 @@ impl Refusal {
             Refusal::NoPendingIncrease => "No increase of a limit is pending; a request lapses after 7 days.",
             Refusal::ExclusionRunning => "A self-exclusion cannot be ended before its term is over.",
             Refusal::NotExcluded => "The account is not self-excluded; a time-out ends by itself.",
+            Refusal::UnknownPayment => "The account has no such payment; list its payments to see which there are.",
+            Refusal::NoProvider => "The exchange has no payment provider for this; ask the operator.",
+            Refusal::TooManyPayments => {
+                "The account has 10 unfinished payments, or has begun 100 in 24 hours; try again later."
+            }
+            Refusal::PaymentDecided => "This payment is not a withdrawal that can still be approved or rejected.",
             Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
             Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
             Refusal::NotOffered => "The sportsbook has no price for this runner at the moment.",

@@ -42,6 +42,7 @@ use crate::{
     api::{
         ApiError, BookView, Call, Details, Principal, Request, RequestId, Response,
         journal::{JournalError, JournalRead},
+        payments::PaymentRequest,
         sportsbook::BookRequest,
         stats::ClusterStats,
     },
@@ -50,6 +51,7 @@ use crate::{
         catalogue::MarketState,
         cell::Cell,
         login::{LoginOutcome, LoginRequest},
+        payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
         sportsbook::HouseTotals,
         types::{MarketId, Refusal},
     },
@@ -68,6 +70,7 @@ pub struct Exchange {
     journals: Journals,
     status: Status,
     stats: Stats,
+    has_provider: bool,
     tracer: OnceLock<Arc<dyn Tracer>>,
 }
 
@@ -78,6 +81,7 @@ impl Exchange {
         let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
         let (replicas, leaders) = (LocalCells::default(), Arc::new(Leaders::new(router.clone(), &limits)));
         let feeds = Arc::new(Feeds::new(router.clone()));
+        let has_provider = limits.payments.is_some();
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -96,6 +100,7 @@ impl Exchange {
             feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
+            has_provider,
             tracer: OnceLock::new(),
             status: Status::new(router.clone(), replicas.clone()),
             router,
@@ -135,7 +140,15 @@ impl Exchange {
     }
 
     async fn respond(&self, call: Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
-        let (response, mut details) = self.dispatch(&call, reason).await?;
+        let (mut response, mut details) = self.dispatch(&call, reason).await?;
+        // A checkout can be a secret, and only the payer needs it.
+        match (call.principal, &mut response) {
+            (Principal::Staff { .. }, Response::Payment(view)) => view.checkout = None,
+            (Principal::Staff { .. }, Response::Payments(page)) => {
+                page.items.iter_mut().for_each(|view| view.checkout = None);
+            }
+            _ => {}
+        }
         if let (Request::Statement { account, .. }, Response::Statement { lines }) = (&call.request, &response) {
             let fan_out = FanOut { router: &self.router, local: self, call: &call };
             details.settlements = Box::pin(fan_out.settlements(*account, lines)).await;
@@ -145,6 +158,12 @@ impl Exchange {
 
     async fn dispatch(&self, call: &Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
+        // An instant withdrawal pays nobody, so a customer must go through the provider.
+        if self.has_provider
+            && matches!((call.principal, &call.request), (Principal::Account(_), Request::Withdraw { .. }))
+        {
+            return Err(ApiError::Forbidden);
+        }
         call.request.validate()?;
         if call.request.pays_out() && self.hold().is_some() {
             return Err(ApiError::Held);
@@ -156,6 +175,9 @@ impl Exchange {
             Request::ListOrders { account, market: None } => return Box::pin(fan_out.orders(account, None)).await,
             Request::PageOrders { account, market: None, page } => {
                 return Box::pin(fan_out.orders(account, Some(page))).await;
+            }
+            Request::Payment(PaymentRequest::List(PaymentQuery { account: None, limit, .. })) => {
+                Box::pin(fan_out.payments(limit)).await?
             }
             Request::ListEvents { limit, .. } => Box::pin(fan_out.events(limit)).await?,
             Request::FindMarkets { limit, .. } => Box::pin(fan_out.market_rows(limit)).await?,
@@ -292,6 +314,10 @@ impl Exchange {
             R::Ticket(ref ticket) => {
                 Box::pin(leader::direct::serve(&self.leaders, &**ticket)).await.map(PeerResponse::Response)
             }
+            R::Payment(ref command) => {
+                let view = Box::pin(leader::direct::serve(&self.leaders, &**command)).await?;
+                Ok(PeerResponse::Response(Response::Payment(Box::new(view))))
+            }
             R::Log { cell, must_lead, ref request } => {
                 Box::pin(self.ledger_log().serve(cell, must_lead, request)).await.map(PeerResponse::Log)
             }
@@ -301,6 +327,40 @@ impl Exchange {
             R::Status => Ok(PeerResponse::Status(Box::pin(self.status.report()).await)),
             R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,
         }
+    }
+}
+
+/// What a node's payment driver needs. Nothing here checks rights.
+impl Exchange {
+    /// The next step of each unfinished payment in the cells that this node leads. A restored exchange pays nothing out
+    /// until it is resumed.
+    pub fn payment_steps(&self) -> Vec<(Step, PaymentView)> {
+        let (now, mut steps) = (self.router.now_ms(), Vec::new());
+        for replica in self.replicas.iter().filter(|replica| replica.group.is_leader()) {
+            replica.read(|cell| steps.extend(cell.payment_steps(now)));
+        }
+        if !steps.is_empty() && Hold::may_apply(&self.router.host) {
+            steps.retain(|(step, payment)| payment.flow == Flow::Deposit || *step == Step::Fetch);
+        }
+        steps
+    }
+
+    /// Commits any command but `Begin` and `Review` through the cell's leader, and returns the payment.
+    ///
+    /// # Errors
+    /// See [`ApiError`].
+    pub async fn drive_payment(&self, command: PaymentCommand) -> Result<PaymentView, ApiError> {
+        leader::direct::request(&self.leaders, &command).await.map_err(Failure::into_api)
+    }
+
+    /// The status and the time of the last change of each unfinished payment in the cells that this node leads.
+    pub fn unfinished_payments(&self) -> Vec<(PaymentStatus, Stamp)> {
+        let led = self.replicas.iter().filter(|replica| replica.group.is_leader());
+        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.unfinished_payments()))).collect()
+    }
+
+    pub fn leads(&self, cell: CellId) -> bool {
+        self.replicas.get(cell).is_some_and(|replica| replica.group.is_leader())
     }
 }
 

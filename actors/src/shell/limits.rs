@@ -1,6 +1,6 @@
 //! The settings of an exchange node.
 
-use crate::domain::options::NonRunners;
+use crate::domain::{options::NonRunners, payments::Terms};
 
 /// Capacity limits, timeouts and defaults.
 #[derive(Clone, Debug)]
@@ -24,6 +24,8 @@ pub struct Limits {
     pub default_non_runners: NonRunners,
     /// Milliseconds for which journal records are retained at least. With `None`, they are kept for good.
     pub journal_keep_ms: Option<u64>,
+    /// With `None`, there is no payment provider, and customers may use the instant withdrawal.
+    pub payments: Option<Terms>,
 }
 
 impl Default for Limits {
@@ -36,6 +38,7 @@ impl Default for Limits {
             final_after_ms: Some(30 * 24 * 3_600_000),
             default_non_runners: NonRunners::Uncovered,
             journal_keep_ms: None,
+            payments: None,
         }
     }
 }

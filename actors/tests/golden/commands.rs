@@ -153,6 +153,7 @@ fn command_encoding_is_stable() {
                 approves: true,
                 reason: "why".into(),
             })),
+            "payment": Command::Payment(_) => Command::Payment(Box::new(crate::payments::begin())),
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },

@@ -9,6 +9,7 @@ use stakehold_actors::{
         ledger::{Account, Posting},
         options::NonRunners,
         order_details::{BetOutcome, LapseReason},
+        payments::Provider,
         records::FillKind,
         references::{Key, Stored},
         starting_price::{OrderType, Reconciliation},
@@ -43,7 +44,7 @@ fn enum_encoding_is_stable() {
         unit_variants!(lines, MarketStatus { Inactive Open Suspended Closed });
         unit_variants!(lines, CreditKind { Release Return Settlement Correction });
         unit_variants!(lines, CollectKind { NonRunner Correction });
-        unit_variants!(lines, LineKind { Deposit Withdraw Fund Release Return Settle Correct Collect });
+        unit_variants!(lines, LineKind { Deposit Withdraw Fund Release Return Settle Correct Collect Reversal Repayment });
         unit_variants!(lines, Refusal {
             UnknownAccount UnknownMarket UnknownOrder MarketNotOpen MarketSuspended MarketClosed MarketChanged
             InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
@@ -58,6 +59,7 @@ fn enum_encoding_is_stable() {
             NothingToCashOut ValueTooLow ExposureWouldRise CashOutTooLarge
             NotOffered PriceChanged EachWayNotOffered RelatedLegs LiabilityLimit ReturnLimit StakeTooSmall
             TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket
+            UnknownPayment NoProvider TooManyPayments PaymentDecided
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -163,6 +165,8 @@ fn stored_state_encoding_is_stable() {
             "cross": Account::Cross => Account::Cross,
             "ticket stake": Account::Ticket(..) => Account::Ticket(TICKET, ACCOUNT),
             "book": Account::Book => Account::Book,
+            "provider": Account::Provider(_) => Account::Provider(Provider::Stripe),
+            "payout": Account::Payout(_) => Account::Payout(ACCOUNT),
         });
         let posting = Posting::new(Account::External, Account::Wallet(ACCOUNT), Minor(50_000));
         lines.value("posting", &posting);

@@ -10,6 +10,7 @@ mod api;
 mod commands;
 mod enums;
 mod messages;
+mod payments;
 mod records;
 mod samples;
 mod sizes;

@@ -43,6 +43,7 @@ fn every_request_has_the_expected_spec() {
             "set account cap" => (wallet, Operator, Write, Idempotent, 1, Some("cap-1")),
             "set account discount" => (wallet, Operator, Write, Idempotent, 1, Some("discount-1")),
             "statement" => (wallet, owner, Read, Idempotent, 1, None),
+            "payment" => (wallet, owner, Write, Idempotent, 10, Some("pay-1")),
             "get protection" => (wallet, owner, Read, Idempotent, 1, None),
             "protect" => (wallet, owner, Write, Overwrites, 10, None),
             "sportsbook" => (wallet, owner, Bet, Idempotent, 2, Some("ticket-1")),

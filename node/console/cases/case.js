@@ -21,6 +21,8 @@ const RULES = {
   wash: "Two accounts trade back and forth with little net position",
   spoofing: "Large orders are cancelled after their owner has traded the other side",
   late_betting: "In-play bets keep landing just before the price moves their way",
+  chargeback: "The payment provider has taken money back",
+  payment: "The exchange and the payment provider disagree about a payment",
   velocity: "Money passes through an account with little betting",
   takeover: "Credentials change after a login on a new network, and the money leaves",
   debt: "A non-runner leaves an account in debt after bets with one counterparty",

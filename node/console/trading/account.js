@@ -4,7 +4,7 @@ import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, money } from "../core/format.js";
 import { on, store, watch } from "../core/store.js";
-import { button, card, heading, link, profit } from "../ui/parts.js";
+import { button, card, heading, link, profit, toastError } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { balances, openTransfer, statement } from "../ui/wallet.js";
@@ -19,10 +19,15 @@ export function accountScreen(root, signal) {
   }, resultsTable);
   for (const list of [lines, results]) on(signal, ["connected", "post"], list.refresh);
   watch(signal, () => patch(figures, balances(account())));
+  /** With a payment provider, the instant withdrawal is the operator's only. */
+  async function withdraw() {
+    if ((await get("/payments/providers")).deposits) location.hash = "#/payments";
+    else openTransfer("withdraw", account(), lines.refresh);
+  }
   root.append(
     heading(account().name || "Account", `Account ${account().account}`,
       (store.me.scopes?.includes("withdraw") ?? true)
-        && button("Withdraw", () => openTransfer("withdraw", account(), lines.refresh))),
+        && button("Withdraw", () => withdraw().catch(toastError))),
     figures,
     h("div", "columns", card("Settled markets", results.element), card("Statement", lines.element)));
 }

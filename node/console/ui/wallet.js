@@ -19,7 +19,7 @@ const KINDS = {
 /** @type {Record<string, string>} */
 const TICKET_KINDS = { fund: "Ticket stake", return: "Ticket refused", settle: "Ticket return" };
 /** A line's amount has no sign. */
-const DEBITS = ["withdraw", "fund", "collect"];
+const DEBITS = ["withdraw", "fund", "collect", "reversal"];
 
 /** @param {Account} account */
 export function balances({ available, in_markets, owed, cap, discount_bp }) {

@@ -30,6 +30,8 @@ pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: 
         ("tls.ca", &mut config.tls.ca),
         ("tls.cert", &mut config.tls.cert),
         ("tls.key", &mut config.tls.key),
+        ("payments.stripe_secrets_file", &mut config.payments.stripe.secrets_file),
+        ("payments.generic_secrets_file", &mut config.payments.generic.secrets_file),
     ];
     let given = optional.into_iter().filter_map(|(key, path)| Some((key, path.as_mut()?)));
     for (key, path) in required.into_iter().chain(given) {

@@ -2,6 +2,7 @@
 //! request through both.
 
 mod decode;
+mod payments;
 mod sportsbook;
 mod url;
 
@@ -113,6 +114,7 @@ pub fn outgoing(request: Request) -> Outgoing {
             let body = accounts::MoveMoney { amount, reference: Some(reference) };
             post(format!("/v1/accounts/{account}/withdraw"), &body, receipt)
         }
+        R::Payment(request) => payments::outgoing(request),
         R::SetAccountCap { account, cap, reference } => {
             let body = accounts::SetCap { cap, reference: Some(reference) };
             send(Method::PUT, format!("/v1/accounts/{account}/cap"), &body, account_view)

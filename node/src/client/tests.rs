@@ -3,6 +3,7 @@
 use stakehold_actors::{
     api::{
         ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder,
+        payments::PaymentRequest,
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
@@ -12,6 +13,7 @@ use stakehold_actors::{
         filters::{EventFilter, MarketFilter, TimeRange},
         market_data::{HistoryQuery, TradesQuery},
         options::MarketOptions,
+        payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
         sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketId, TicketRequest},
         starting_price::SpTerms,
@@ -73,6 +75,18 @@ fn requests() -> Vec<Request> {
         Request::GetAccount { account },
         Request::Deposit { account, amount: Minor(5), reference: r() },
         Request::Withdraw { account, amount: Minor(5), reference: r() },
+        Request::Payment(PaymentRequest::Begin { account, flow: Flow::Deposit, amount: Minor(5), reference: r() }),
+        Request::Payment(PaymentRequest::Begin { account, flow: Flow::Withdrawal, amount: Minor(5), reference: r() }),
+        Request::Payment(PaymentRequest::Get { account, payment: PaymentNumber(1024) }),
+        Request::Payment(PaymentRequest::Review { account, payment: PaymentNumber(1024), approves: true }),
+        Request::Payment(PaymentRequest::Review { account, payment: PaymentNumber(1024), approves: false }),
+        Request::Payment(PaymentRequest::List(PaymentQuery { account: None, status: None, before: None, limit: 5 })),
+        Request::Payment(PaymentRequest::List(PaymentQuery {
+            account: Some(account),
+            status: Some(PaymentStatus::AwaitingApproval),
+            before: Some((3, PaymentNumber(1024))),
+            limit: 5,
+        })),
         Request::SetAccountCap { account, cap: Some(Minor(7)), reference: r() },
         Request::SetAccountCap { account, cap: None, reference: r() },
         Request::SetAccountDiscount { account, discount_bp: 2_500, reference: r() },

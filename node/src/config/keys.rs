@@ -278,6 +278,32 @@ pub const KEYS: &[Key] = &[
         "Trace one in this many of the calls that this node receives; 0 starts no traces",
     ),
     key("otlp.logs", Kind::Boolean, "true", "Send the log to the collector too"),
+    key("payments.stripe_url", Kind::Text, "", "URL of Stripe's API, which then takes the deposits; off if empty"),
+    key("payments.stripe_secrets_file", Kind::Path, "stripe.secrets", "File of Stripe's API key and webhook secrets"),
+    key(
+        "payments.generic_url",
+        Kind::Text,
+        "",
+        "URL of a provider with the generic API, for withdrawals, and for deposits without Stripe; off if empty",
+    ),
+    key(
+        "payments.generic_secrets_file",
+        Kind::Path,
+        "generic.secrets",
+        "File of that provider's API key and webhook secrets",
+    ),
+    key(
+        "payments.approve_above",
+        Kind::Integer { min: 0, max: 1_000_000_000_000 },
+        "100000",
+        "Minor units that an account may withdraw through a provider in 24 hours without approval",
+    ),
+    key(
+        "payments.timeout_ms",
+        Kind::Integer { min: 100, max: 60_000 },
+        "10000",
+        "Time limit of one request to a payment provider",
+    ),
     key("log.format", Kind::Word(&["text", "json"]), "text", "Log format: text or json"),
     key(
         "log.level",

@@ -12,6 +12,7 @@ pub mod ledger_log;
 pub mod mesh;
 pub mod origins;
 pub mod otlp;
+pub mod payments;
 
 use std::{
     collections::BTreeMap,
@@ -106,6 +107,7 @@ pub struct Config {
     pub drain_delay: Duration,
     pub forecast: forecast::Forecast,
     pub otlp: otlp::Otlp,
+    pub payments: payments::Payments,
     pub ledger_log: ledger_log::LedgerLog,
     pub log: Log,
 }
@@ -194,6 +196,7 @@ struct Raw {
     drain_delay_ms: u64,
     forecast: forecast::Forecast,
     otlp: otlp::RawOtlp,
+    payments: payments::RawPayments,
     log: ledger_log::RawLog,
 }
 
@@ -368,6 +371,7 @@ impl Config {
             drain_delay: Duration::from_millis(raw.drain_delay_ms),
             forecast: raw.forecast,
             otlp: raw.otlp.check(base)?,
+            payments: raw.payments.check(base)?,
             ledger_log: raw.log.ledger_log(base),
             log: raw.log.output,
         })

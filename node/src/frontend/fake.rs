@@ -168,6 +168,7 @@ impl Fake {
             Request::Deposit { account, amount, reference } => {
                 Ok(Response::Wallet(WalletReceipt { account, reference, amount, available: amount }))
             }
+            Request::Payment(ref request) => Ok(samples::payments(request)),
             Request::Withdraw { .. } => Err(ApiError::Refused(Refusal::InsufficientFunds)),
             Request::Statement { .. } => Ok(Response::Statement { lines: vec![statement_line()] }),
             Request::Heartbeat { .. } | Request::AwaitCredits { .. } => Ok(Response::Done),

@@ -53,6 +53,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::ListAccounts { .. }
         | Request::Deposit { .. }
         | Request::Withdraw { .. }
+        | Request::Payment(_)
         | Request::SetAccountCap { .. }
         | Request::SetAccountDiscount { .. }
         | Request::Statement { .. }

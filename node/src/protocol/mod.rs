@@ -26,5 +26,6 @@ pub mod frames;
 pub mod json;
 pub mod log;
 pub mod order_pages;
+pub mod payments;
 pub mod problem;
 pub(crate) mod rule_texts;

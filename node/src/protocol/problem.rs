@@ -63,6 +63,7 @@ impl Problem {
             Refusal::UnknownAccount
             | Refusal::UnknownMarket
             | Refusal::UnknownOrder
+            | Refusal::UnknownPayment
             | Refusal::UnknownEvent
             | Refusal::UnknownApproval
             | Refusal::UnknownCase
@@ -89,6 +90,9 @@ impl Problem {
             | Refusal::AccountBlocked
             | Refusal::AccountClosed
             | Refusal::WithdrawalHeld
+            | Refusal::NoProvider
+            | Refusal::TooManyPayments
+            | Refusal::PaymentDecided
             | Refusal::Excluded
             | Refusal::CoolingOff
             | Refusal::NoPendingIncrease

@@ -8,6 +8,7 @@
 //! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
 //! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data.
 //! - [`ledger_log`]: builds, signs and serves the Merkle trees over the journals.
+//! - [`payments`]: calls the payment providers, follows their webhooks, and reconciles.
 //! - [`founder`]: serves `stakehold found`.
 //! - [`logging`]: the process's log output. [`otlp`] exports it, and traces.
 
@@ -22,4 +23,5 @@ pub mod logging;
 pub mod mesh;
 pub mod node;
 mod otlp;
+mod payments;
 pub(crate) mod seed;

@@ -47,6 +47,7 @@ use crate::{
         ledger_log,
         mesh::{Mesh, MeshConfig, MeshError},
         otlp::{self, Exporter},
+        payments::{self, Providers},
     },
     sys::{
         descriptors, files,
@@ -94,6 +95,8 @@ pub enum StartError {
     Keys(String),
     #[error("{0}")]
     LedgerLog(String),
+    #[error("{0}")]
+    Payments(String),
 }
 
 /// A running node.
@@ -132,6 +135,7 @@ impl Node {
         let credentials = credentials(&config)?;
         let keys = encryption_keys(&config).await?;
         let log_settings = ledger_log::Settings::load(&config).map_err(StartError::LedgerLog)?;
+        let providers = Providers::load(&config).map_err(StartError::Payments)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let authority = cluster::authority(&config, &founding, now)?;
@@ -184,6 +188,7 @@ impl Node {
             final_after_ms: config.final_after_ms,
             journal_keep_ms: config.journal_keep_days.map(|days| days.saturating_mul(24 * 3_600_000)),
             default_non_runners: config.default_non_runners,
+            payments: providers.as_ref().map(|providers| providers.terms),
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
@@ -232,6 +237,9 @@ impl Node {
         api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
         ledger_log::start(log_settings, &kernel.exchange, founding.cells, &api)
             .map_err(|error| StartError::LedgerLog(format!("The ledger log's thread cannot be started: {error}.")))?;
+        if let Some(providers) = providers {
+            payments::start(providers, &kernel.exchange, &api);
+        }
         let permit_granted = CancellationToken::new();
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);

@@ -13,6 +13,7 @@
 //! - [`logins`]: sets up passwords and keys.
 //! - [`bots`]: the demo's traders.
 //! - [`demo`]: the events and markets of `dev`.
+//! - [`fake_provider`]: the payment provider of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
 pub(crate) mod autoscale;
@@ -21,6 +22,7 @@ pub(crate) mod backup;
 pub mod bench;
 pub mod bots;
 pub(crate) mod demo;
+pub mod fake_provider;
 pub mod harness;
 pub mod kafka;
 pub mod log;

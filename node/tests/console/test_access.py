@@ -27,7 +27,8 @@ def test_names_stay_text(cluster, visit):
 def test_an_account_gets_no_operator_data(cluster, visit):
     account, other = cluster.new_account(), cluster.new_account()
     page = visit(cluster, "/", account)
-    expect(tabs(page)).to_have_text(["Exchange", "Sportsbook", "Positions", "Account", "Limits", "Security", "API"])
+    names = ["Exchange", "Sportsbook", "Positions", "Account", "Payments", "Limits", "Security", "API"]
+    expect(tabs(page)).to_have_text(names)
     screens = "overview", "nodes", "money", "markets", "accounts", f"accounts/{other.id}", "cases", "approvals", "staff"
     for screen in screens:
         go(page, f"/operator/{screen}")

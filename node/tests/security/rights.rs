@@ -20,7 +20,7 @@ const OWNER: u64 = 7;
 /// Callers, and the routes that they alone may use. `owner` is the account in the path with a token or a session, a
 /// scope is its key, `stranger` is another account, and `newcomer` is staff without a second factor.
 const ALLOWED: &[(&str, &str)] = &[
-    ("operator staff newcomer owner stranger read trade withdraw", "me"),
+    ("operator staff newcomer owner stranger read trade withdraw", "me payment_providers"),
     (
         "operator staff owner stranger read",
         "book feed market markets traded prices trades starting_prices catalogue_events catalogue_event events stream
@@ -39,13 +39,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator risk", "set_sportsbook"),
     (
         "operator owner read payments support risk auditor",
-        "list_orders position account funds statement cleared_markets cleared_market limits",
+        "list_orders position account funds statement cleared_markets cleared_market limits account_payments payment",
     ),
     (
         "operator owner read trader payments support risk auditor",
         "order market_order market_orders cleared_orders receipt",
     ),
-    ("operator owner withdraw payments", "withdraw"),
+    ("operator owner withdraw payments", "withdraw request_withdrawal"),
+    ("operator owner trade payments", "begin_deposit"),
     ("operator owner payments support risk auditor", "login keys factors sessions"),
     ("operator owner support", "revoke_key end_session end_sessions"),
     ("operator owner", "set_password add_key"),
@@ -57,9 +58,9 @@ const ALLOWED: &[(&str, &str)] = &[
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
          remove_runner add_calendar_entry remove_calendar_entry",
     ),
-    ("operator payments support risk auditor", "accounts"),
-    ("operator payments risk auditor", "audit"),
-    ("operator payments", "deposit set_discount"),
+    ("operator payments support risk auditor", "accounts payments"),
+    ("operator payments risk auditor", "audit payment_reconciliation"),
+    ("operator payments", "deposit set_discount approve_withdrawal reject_withdrawal reconcile_payments"),
     ("operator support", "set_profile disable_login reset_login"),
     ("operator risk", "set_cap set_standing release_hold open_case confirm_case dismiss_case"),
     ("operator risk auditor", "cases case"),
@@ -88,8 +89,8 @@ const ALLOWED: &[(&str, &str)] = &[
 ];
 
 /// These take no token, or check a credential of their own.
-const PUBLIC: &str = "log_in present_factor redeem_reset_code log_status log_checkpoint log_tile prepare_founding \
-                      commit_founding livez readyz metrics openapi";
+const PUBLIC: &str = "log_in present_factor redeem_reset_code stripe_webhook generic_webhook log_status \
+                      log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics openapi";
 
 fn is_allowed(route: &str, caller: &str) -> bool {
     let rows: Vec<_> =
@@ -120,7 +121,7 @@ fn body(route: &str) -> Value {
         "update_market" => json!({"clear_start": true}),
         "settle" | "resettle" => json!({"winners": [1]}),
         "remove_runner" => json!({"runner": 2, "factor": 20_000}),
-        "deposit" | "withdraw" => json!({"amount": 1}),
+        "deposit" | "withdraw" | "begin_deposit" | "request_withdrawal" => json!({"amount": 1}),
         "set_limit" => json!({"kind": "DEPOSIT", "period": "DAY", "amount": 1_000_000}),
         "time_out" => json!({"hours": 24}),
         "exclude" => json!({"months": 6}),
@@ -142,7 +143,7 @@ fn body(route: &str) -> Value {
         "set_policy" => json!({"four_eyes": true, "payment_threshold": 0, "market_threshold": 0}),
         _ => json!({}),
     };
-    if is_allowed(route, "trade") && !["cancel_order", "me"].contains(&route) {
+    if is_allowed(route, "trade") && !["cancel_order", "me", "begin_deposit"].contains(&route) {
         body["account"] = OWNER.into();
     }
     body

@@ -30,12 +30,7 @@ pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -
     let mut run = Run { has_tickets: true, ..Run::new(seed, watch) };
     run.raises.retain(|(at, ..)| *at < RAISED);
     run.raises.extend(run.world.books.cells.all().map(|cell| (RAISED, cell, format::NEWEST)));
-    let second = run.run(seed, steps)?;
-    first.entries += second.entries;
-    first.commands += second.commands;
-    for (what, times) in second.counts {
-        *first.counts.entry(what).or_default() += times;
-    }
+    first.add(run.run(seed, steps)?);
     Ok(first)
 }
 

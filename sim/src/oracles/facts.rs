@@ -146,6 +146,7 @@ impl<'a> Facts<'a> {
             | Command::RenewHeartbeat { account, .. }
             | Command::Protect { account, .. }
             | Command::CancelEverywhere { account } => self.accounts.push(*account),
+            Command::Payment(command) => self.accounts.push(command.account()),
             Command::Fund(fund) => {
                 self.accounts.push(fund.instruction.account());
                 self.stake(fund.instruction.market(), fund.instruction.account());
@@ -210,7 +211,9 @@ impl<'a> Facts<'a> {
             Effect::Posted(postings) => {
                 for side in postings.iter().flat_map(|posting| [posting.debit, posting.credit]) {
                     match side {
-                        Account::Wallet(account) | Account::Owed(account) => self.accounts.push(account),
+                        Account::Wallet(account) | Account::Owed(account) | Account::Payout(account) => {
+                            self.accounts.push(account);
+                        }
                         Account::Ticket(ticket, account) => {
                             self.tickets.push((ticket, account));
                             self.accounts.push(account);
@@ -220,6 +223,7 @@ impl<'a> Facts<'a> {
                         }
                         Account::Clearing(market) => self.markets.push(market),
                         Account::External
+                        | Account::Provider(_)
                         | Account::Commission
                         | Account::Rounding
                         | Account::Cross

@@ -2,13 +2,14 @@
 //! exchange rules, section 5). A collection in transit counts as negative, and a ticket's stake as margin.
 //!
 //! The sums come from individual wallets, margins and messages. After each entry, the oracle recounts what the entry
-//! names, and the cell's totals reveal any other change. Deposits and withdrawals are taken from their verdicts. Only
-//! the house accounts are read from the cell, because they exist nowhere else.
+//! names, and the cell's totals reveal any other change. Deposits and withdrawals are taken from their verdicts, or
+//! from the views of their payments. Only the house accounts are read from the cell, because they exist nowhere else.
 
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{AuditPart, Command, Effect, Message, Verdict},
+    payments::{Flow, PaymentQuery, PaymentStatus},
     sportsbook::{TicketId, TicketStatus},
     types::{AccountId, MarketId},
 };
@@ -49,6 +50,8 @@ pub struct Money {
     sums: BTreeMap<CellId, Sums>,
     /// (available, owed)
     wallets: Table<AccountId, (i64, i64)>,
+    /// (external, held) of each account's payments.
+    payments: BTreeMap<AccountId, (i128, i128)>,
     /// (margin, held)
     stakes: BTreeMap<(MarketId, AccountId), (i64, i64)>,
     /// The stake that each ticket holds.
@@ -88,6 +91,7 @@ impl Money {
             cells,
             sums: BTreeMap::new(),
             wallets: Table::default(),
+            payments: BTreeMap::new(),
             stakes: BTreeMap::new(),
             tickets: BTreeMap::new(),
             clearing: BTreeMap::new(),
@@ -104,6 +108,11 @@ impl Money {
         let before = self.sums.get(&cell).copied().unwrap_or_default();
         let mut sums = before;
         sums.external += external(facts);
+        for item in facts.entry.items {
+            if let Item::Command(Command::Payment(command)) = item {
+                self.count_payments(books, cell, command.account(), &mut sums);
+            }
+        }
         for account in &facts.accounts {
             self.count_wallet(books, cell, *account, &mut sums);
         }
@@ -161,6 +170,25 @@ impl Money {
         sums.available += i128::from(now.0) - i128::from(known.0);
         sums.owed += i128::from(now.1) - i128::from(known.1);
         *known = now;
+    }
+
+    fn count_payments(&mut self, books: &Books, cell: CellId, account: AccountId, sums: &mut Sums) {
+        let query = PaymentQuery { account: Some(account), status: None, before: None, limit: u32::MAX };
+        let (mut external, mut held) = (0, 0);
+        for payment in books.cell(cell).find_payments(&query).items {
+            let amount = i128::from(payment.amount.0);
+            match (payment.flow, payment.status) {
+                (_, PaymentStatus::Captured) => {
+                    external -= (amount - i128::from(payment.refunded.0 + payment.disputed.0)).max(0)
+                }
+                (_, PaymentStatus::Paid) => external += amount,
+                (Flow::Withdrawal, status) if status.is_unfinished() => held += amount,
+                _ => {}
+            }
+        }
+        let known = self.payments.insert(account, (external, held)).unwrap_or_default();
+        sums.external += external - known.0;
+        sums.held += held - known.1;
     }
 
     fn count_stake(&mut self, books: &Books, cell: CellId, market: MarketId, account: AccountId, sums: &mut Sums) {

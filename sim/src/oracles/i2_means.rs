@@ -136,6 +136,7 @@ impl Purses {
             Command::Withdraw { account, .. } if is_carried_out => {
                 self.purses.entry(*account).or_default().is_excused = true;
             }
+            Command::Payment(command) => self.purses.entry(command.account()).or_default().is_excused = true,
             Command::SetCap { account, cap: Some(cap), .. } if is_carried_out => {
                 let purse = self.purses.entry(*account).or_default();
                 purse.cap = Some(purse.cap.map_or(*cap, |lowest| lowest.min(*cap)));

@@ -16,6 +16,7 @@ mod filing;
 mod lifecycle;
 mod market;
 mod matching;
+mod payments;
 mod protocol;
 mod reserve;
 mod rules;
@@ -188,6 +189,7 @@ impl Exchange {
             let is = real.event(*id);
             ensure!(is.as_ref() == Some(must), "Reference", "an event is {is:?} and must be {must:?}");
         }
+        payments::compare(naive, real)?;
         views::orders(naive, real)?;
         sportsbook::compare::cell(naive, real)?;
         house(naive, real)

@@ -6,6 +6,7 @@ use super::{AdminCommand, Policy, StaffId};
 use crate::domain::{
     command::Command,
     login::{Holder, LoginAction},
+    payments::{Flow, PaymentCommand},
     protection::ProtectionChange,
     references::Key,
     sportsbook::{BookCommand, HouseTerms, OddsSource},
@@ -71,6 +72,7 @@ impl Deed {
             }
             Command::Finalise { market } => on("finalise", market),
             Command::Admin(command) => Self::of_admin(command),
+            Command::Payment(command) => Self::of_payment(command)?,
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
             Command::Sportsbook(command) => Self::of_sportsbook(command)?,
             Command::Fund(_)
@@ -139,6 +141,25 @@ impl Deed {
                 on("set_odds", market).with(prices.collect::<Vec<_>>().join(", "))
             }
         })
+    }
+
+    /// `None` for what the provider causes.
+    fn of_payment(command: &PaymentCommand) -> Option<Self> {
+        let deed = match command {
+            PaymentCommand::Begin(call) => {
+                let action = if call.flow == Flow::Deposit { "begin_deposit" } else { "request_withdrawal" };
+                Self { amount: Some(call.amount), ..Self::new(action).under(&call.reference) }
+            }
+            PaymentCommand::Review { payment, approves, .. } => {
+                let action = if *approves { "approve_withdrawal" } else { "reject_withdrawal" };
+                Self::new(action).with(format!("payment {payment}"))
+            }
+            PaymentCommand::Send(_)
+            | PaymentCommand::Observe(..)
+            | PaymentCommand::Abandon(_)
+            | PaymentCommand::Missing(_) => return None,
+        };
+        Some(deed.about(Holder::Account(command.account())))
     }
 
     fn of_protection(change: ProtectionChange) -> Self {

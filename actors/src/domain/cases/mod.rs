@@ -44,9 +44,14 @@ pub enum Rule {
     Traffic,
     /// The learned score.
     Anomaly,
+    /// The provider has taken money back. The exchange opens such cases itself, as it does those of the next rule.
+    Chargeback,
+    /// The exchange and the provider disagree about a payment.
+    Payment,
 }
 
 impl Rule {
+    /// The rules of the fraud watcher.
     pub const ALL: [Self; 10] = [
         Self::Dumping,
         Self::Wash,
@@ -72,6 +77,8 @@ impl Rule {
             Self::Odds => "odds",
             Self::Traffic => "traffic",
             Self::Anomaly => "anomaly",
+            Self::Chargeback => "chargeback",
+            Self::Payment => "payment",
         }
     }
 }
@@ -142,6 +149,10 @@ impl Finding {
     }
 
     fn repeats(&self, other: &Self) -> bool {
+        // A payment's summary names the payment and the problem, and reconciliation finds both again every hour.
+        if matches!(self.rule, Rule::Chargeback | Rule::Payment) {
+            return (self.rule, self.subject, &self.summary) == (other.rule, other.subject, &other.summary);
+        }
         (self.rule, self.subject, self.at / DAY_MS) == (other.rule, other.subject, other.at / DAY_MS)
     }
 }

@@ -10,6 +10,7 @@ use crate::domain::{
     content::content,
     format,
     ledger::Account,
+    payments::Flow,
     records::{PaymentKind, Record},
     references::{Key, Known, Refused, Stored},
     settlement::BASIS_POINTS,
@@ -21,11 +22,12 @@ use crate::domain::{
 
 /// Input to the content hash. The variant distinguishes different commands that use the same reference.
 #[derive(serde::Serialize)]
-enum Call {
+pub(super) enum Call {
     Deposit(Minor),
     Withdraw(Minor),
     Cap(Option<Minor>),
     Discount(u32),
+    Pay(Flow, Minor),
 }
 
 impl Cell {
@@ -57,7 +59,7 @@ impl Cell {
         self.wallet_call(stamp, account, reference, &Call::Deposit(amount), amount, |cell| {
             check_amount(amount)?;
             cell.admin.check_payment(stamp, account, Direction::Deposit)?;
-            cell.protections.check_deposit(stamp, account, amount)?;
+            cell.check_deposit_limit(stamp, account, amount)?;
             let split = cell
                 .wallets
                 .change(account, |wallet| {
@@ -139,7 +141,7 @@ impl Cell {
     }
 
     /// Runs `act` and stores its verdict if the reference is new. Otherwise returns the stored verdict.
-    fn wallet_call(
+    pub(super) fn wallet_call(
         &mut self,
         now: Stamp,
         account: AccountId,

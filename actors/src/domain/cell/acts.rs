@@ -10,6 +10,7 @@ use crate::domain::{
     command::{Command, Verdict},
     content::ANY_CONTENT,
     format,
+    payments::{Flow, NewPayment, PaymentCommand},
     records::Record,
     references::Known,
     types::{AccountId, Minor, Refusal},
@@ -30,7 +31,9 @@ impl Cell {
         {
             deed.account = self.cases.get(case).and_then(|case| case.finding.subject.account());
         }
-        if let Some(pending) = self.admin.approvals.pending().find(|pending| pending.command == given.command) {
+        if let Some(pending) =
+            self.admin.approvals.pending().find(|pending| is_same_call(&pending.command, &given.command))
+        {
             return Ok(Verdict::ApprovalRequired(pending.id));
         }
         if let Some(role) = self.approver_of(ctx.stamp, &given.command) {
@@ -90,6 +93,22 @@ pub(super) fn payment_of(command: &Command) -> Option<(AccountId, Direction, Min
     match *command {
         Command::Deposit { account, amount, .. } => Some((account, Direction::Deposit, amount)),
         Command::Withdraw { account, amount, .. } => Some((account, Direction::Withdrawal, amount)),
-        _ => None,
+        _ => new_payment(command).map(|call| match call.flow {
+            Flow::Deposit => (call.id.account, Direction::Deposit, call.amount),
+            Flow::Withdrawal => (call.id.account, Direction::Withdrawal, call.amount),
+        }),
+    }
+}
+
+pub(super) fn new_payment(command: &Command) -> Option<&NewPayment> {
+    let Command::Payment(command) = command else { return None };
+    if let PaymentCommand::Begin(call) = &**command { Some(call) } else { None }
+}
+
+/// A payment's retry carries another id.
+fn is_same_call(one: &Command, other: &Command) -> bool {
+    match new_payment(one).zip(new_payment(other)) {
+        Some((first, second)) => payment_of(one) == payment_of(other) && first.reference == second.reference,
+        None => one == other,
     }
 }

@@ -6,8 +6,8 @@ use stakehold_raft::machine::Stamp;
 
 use super::{
     Cell,
-    accounts::{check_amount, deposit_content, withdrawal_content},
-    acts::payment_of,
+    accounts::{self, check_amount, deposit_content, withdrawal_content},
+    acts::{new_payment, payment_of},
     apply_context::ApplyContext,
     lifecycle::Call,
 };
@@ -56,7 +56,7 @@ impl Cell {
         let Some(wallet) = self.wallets.get(account) else { return false };
         let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
             && match direction {
-                Direction::Deposit => self.protections.check_deposit(now, account, amount).is_ok(),
+                Direction::Deposit => self.check_deposit_limit(now, account, amount).is_ok(),
                 Direction::Withdrawal => amount <= wallet.available() && self.check_holds(now, account, amount).is_ok(),
             };
         let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
@@ -187,7 +187,10 @@ impl Cell {
             Command::Settle { market, result, .. } => content(&Call::Settle(*market, result)),
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
-            _ => return,
+            command => match new_payment(command) {
+                Some(call) => content(&accounts::Call::Pay(call.flow, call.amount)),
+                None => return,
+            },
         };
         if let Some(key) = approval.deed.key().filter(|key| self.lookup_call(*key, ANY_CONTENT) == Known::New) {
             self.remember_call(key, content, &Stored::Refused(Refusal::ApprovalRejected));

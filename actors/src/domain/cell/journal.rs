@@ -9,6 +9,7 @@ use crate::domain::{
     format,
     ledger::{Account, Posting},
     market::Changes,
+    payments::Provider,
     records::{LINES_MAX, Record},
     types::{AccountId, MarketId, Minor},
     validation::NAME_CHARS_MAX,
@@ -70,14 +71,16 @@ impl Cell {
     /// Every ledger balance that is not zero, except those of the transit accounts.
     pub fn balances(&self) -> BTreeMap<Account, i128> {
         let totals = self.totals();
+        let at_providers: i128 = Provider::ALL.map(|provider| self.payments.balance(provider)).iter().sum();
         let house = [
-            (Account::External, totals.external),
+            (Account::External, totals.external - at_providers),
             (Account::Commission, totals.commission),
             (Account::Rounding, totals.rounding - self.cross_income() - self.house_totals().result),
             (Account::Cross, self.cross_income()),
             (Account::Book, self.house_totals().result),
         ];
         let mut balances: BTreeMap<_, _> = house.into_iter().filter(|(_, balance)| *balance != 0).collect();
+        self.payment_balances().for_each(|(account, balance)| *balances.entry(account).or_default() += balance);
         let mut add = |account, amount: Minor| {
             if amount != Minor::ZERO {
                 *balances.entry(account).or_default() += i128::from(amount.0);

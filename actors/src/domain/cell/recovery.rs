@@ -61,6 +61,7 @@ impl Cell {
             self.with_context(stamp, out, |cell, ctx| cell.recover_protection(ctx, latest));
             self.recover_cases(stamp, latest);
         }
+        self.with_context(stamp, out, |cell, ctx| cell.recover_payments(ctx, latest));
         self.recover_log(latest);
         for id in self.markets.live_after(None).collect::<Vec<_>>() {
             let slot = self.markets.get_mut(&id).expect("it was listed");

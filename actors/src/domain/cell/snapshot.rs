@@ -26,6 +26,7 @@
 //! protection                                           if bit 3
 //! cases                                                if bit 4
 //! sportsbook                                           if bit 5
+//! payments                                             if bit 6
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -50,6 +51,7 @@ use crate::domain::{
     ledger_log::LedgerLog,
     login::Logins,
     market::{Changes, Market},
+    payments::Payments,
     protection::Protections,
     references::References,
     sportsbook::state::Sportsbook,
@@ -67,6 +69,7 @@ const HAS_LOG: u8 = 4;
 const HAS_PROTECTION: u8 = 8;
 const HAS_CASES: u8 = 16;
 const HAS_SPORTSBOOK: u8 = 32;
+const HAS_PAYMENTS: u8 = 64;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -131,8 +134,10 @@ impl Cell {
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
         let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks());
+        let payments = (!self.payments.is_empty()).then(|| self.payments.chunks());
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
+            | payments.as_ref().map_or(0, |_| HAS_PAYMENTS)
             | log.as_ref().map_or(0, |_| HAS_LOG)
             | protections.as_ref().map_or(0, |_| HAS_PROTECTION)
             | cases.map_or(0, |_| HAS_CASES)
@@ -144,6 +149,7 @@ impl Cell {
             .chain(protections.into_iter().flatten())
             .chain(cases.into_iter().map(bytes))
             .chain(sportsbook.into_iter().flatten())
+            .chain(payments.into_iter().flatten())
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -260,6 +266,8 @@ impl Cell {
         let sportsbook = if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest) } else { Ok(Sportsbook::default()) };
         let sportsbook = sportsbook.map_err(|e| format!("the snapshot's sportsbook is unreadable: {e}"))?;
         sportsbook.count_stakes(&mut wallets);
+        let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest) } else { Ok(Payments::default()) };
+        let payments = payments.map_err(|e| format!("the snapshot's payments are unreadable: {e}"))?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -280,6 +288,7 @@ impl Cell {
             events,
             results,
             logins,
+            payments,
             admin,
             protections,
             cases,

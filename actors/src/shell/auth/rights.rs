@@ -49,6 +49,7 @@ fn roles_for(request: &Request) -> Roles {
         (Request::Deposit { .. } | Request::Withdraw { .. } | Request::SetAccountDiscount { .. }, ..) => {
             Roles::of(&[Payments])
         }
+        (Request::Payment(_), ..) => Roles::of(&[Payments]),
         (Request::SetAccountCap { .. }, ..) => Roles::of(&[Risk]),
         // The cell lets staff only tighten.
         (Request::Protect { .. }, ..) => Roles::of(&[Support, Risk]),
@@ -59,10 +60,10 @@ fn roles_for(request: &Request) -> Roles {
 
 /// The scope that an API key needs for a request that its account may send.
 pub fn scope_for(request: &Request) -> Scope {
-    match (request, request.spec().kind) {
-        (Request::Withdraw { .. }, _) => Scope::Withdraw,
-        (_, Kind::Read) => Scope::Read,
-        (_, Kind::ReducesRisk | Kind::Bet | Kind::Write) => Scope::Trade,
+    match request.spec().kind {
+        _ if request.withdraws() => Scope::Withdraw,
+        Kind::Read => Scope::Read,
+        Kind::ReducesRisk | Kind::Bet | Kind::Write => Scope::Trade,
     }
 }
 

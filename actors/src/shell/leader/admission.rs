@@ -74,6 +74,7 @@ impl Priority {
                 BookCommand::SetTerms(_) | BookCommand::SetOffer { .. } | BookCommand::SetOdds { .. } => Self::Operator,
             },
             Command::Withdraw { .. }
+            | Command::Payment(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
             | Command::Amend(_)

@@ -29,6 +29,7 @@ pub mod maintenance;
 mod market;
 mod order;
 mod orphans;
+mod payments;
 mod rejected_fundings;
 mod reply;
 pub mod requests;

@@ -15,7 +15,7 @@ use super::{
     instructions,
     market::{AdmittedOrder, MarketMessage},
     order::CallContext,
-    reply, sportsbook, verdicts,
+    payments, reply, sportsbook, verdicts,
 };
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
@@ -166,6 +166,7 @@ async fn serve_command(
         R::Withdraw { account, amount, reference } => {
             (Wallet(account), Command::Withdraw { account, amount, reference })
         }
+        R::Payment(request) => return payments::serve(leaders, leader, request, principal, reason).await,
         R::SetAccountCap { account, cap, reference } => (Account(account), Command::SetCap { account, cap, reference }),
         R::SetAccountDiscount { account, discount_bp, reference } => {
             (Account(account), Command::SetDiscount { account, discount_bp, reference })

@@ -23,7 +23,7 @@ use super::{
     replica::{CellReplica, ExchangeHost},
 };
 use crate::{
-    api::{ApiError, Details, OrdersPage, Request, Response},
+    api::{ApiError, Details, OrdersPage, Request, Response, payments::PaymentRequest},
     domain::{cell::Cell, types::Refusal},
 };
 
@@ -142,6 +142,13 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
             Response::Market(Box::new(cell.market_view(market).ok_or(Refusal::UnknownMarket)?))
         }
         Request::Book { market } => Response::Book(cell.book(market).ok_or(Refusal::UnknownMarket)?),
+        Request::Payment(PaymentRequest::Get { account, payment }) => {
+            Response::Payment(Box::new(cell.payment(account, payment).ok_or(Refusal::UnknownPayment)?))
+        }
+        Request::Payment(PaymentRequest::List(ref query)) => {
+            query.account.map_or(Some(()), |account| cell.wallet(account).map(drop)).ok_or(Refusal::UnknownAccount)?;
+            Response::Payments(cell.find_payments(query))
+        }
         Request::ListMarkets => Response::Markets(cell.market_summaries()),
         Request::ListAccounts { after, limit } => Response::Accounts(cell.account_summaries(after, limit as usize)),
         Request::GetEvent { event } => Response::Event(Box::new(cell.event(event).ok_or(Refusal::UnknownEvent)?)),

@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use super::fan_out::FanOut;
 use crate::{
     api::{ApiError, Response},
-    domain::paging::Paged,
+    domain::{paging::Paged, payments::PaymentView},
     shell::router::call::LocalHandler,
 };
 
@@ -26,6 +26,11 @@ impl<H: LocalHandler> FanOut<'_, H> {
         let pages =
             self.pages(|response| if let Response::ClearedMarkets(page) = response { Some(page) } else { None });
         Ok(Response::ClearedMarkets(Paged::merge(pages.await?, limit, |row| row.key, Reverse)))
+    }
+
+    pub async fn payments(self, limit: u32) -> Result<Response, ApiError> {
+        let pages = self.pages(|response| if let Response::Payments(page) = response { Some(page) } else { None });
+        Ok(Response::Payments(Paged::merge(pages.await?, limit, PaymentView::key, Reverse)))
     }
 
     async fn pages<P>(&self, page: fn(Response) -> Option<P>) -> Result<Vec<P>, ApiError> {

@@ -14,6 +14,7 @@ use crate::{
         catalogue::MarketState,
         command::{AuditPart, Fund},
         login::{LoginOutcome, LoginRequest},
+        payments::PaymentCommand,
         sportsbook::{HouseTotals, PricedTicket},
     },
     shell::{failure::Failure, trace::SpanContext},
@@ -61,6 +62,8 @@ pub enum PeerRequest {
     Log { cell: CellId, must_lead: bool, request: Vec<u8> },
     /// For the leader of the account's cell.
     Ticket(Box<TicketCommand>),
+    /// From a node's payment driver, for the leader of the account's cell.
+    Payment(Box<PaymentCommand>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

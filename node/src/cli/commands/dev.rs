@@ -1,5 +1,5 @@
 //! `stakehold dev`: a local cluster of three real nodes, with loopback QUIC and real files. It creates demo accounts
-//! and markets, runs bots and the fraud watcher, and prints the command for a first bet.
+//! and markets, runs bots, the fraud watcher and a fake payment provider, and prints the command for a first bet.
 
 mod addresses;
 mod demo;
@@ -29,7 +29,10 @@ use crate::{
         files, signals,
         world::{SystemClock, SystemEntropy},
     },
-    tools::demo::{Demo, FirstBet},
+    tools::{
+        demo::{Demo, FirstBet},
+        fake_provider::FakeProvider,
+    },
 };
 
 /// Start three nodes in one process, with demo markets to bet on.
@@ -97,8 +100,14 @@ pub(crate) fn run_with(args: &DevArgs, groups: Option<u16>) -> Result<(), String
         }
         let ports = nodes::choose_ports(args)?;
         let secrets = nodes::found_once(args, groups)?;
-        let cluster = nodes::Running::start(args, &ports, &leave).await?;
-        let watcher = watcher::start(cluster.target(&secrets, args)?, &args.data, leave.clone())?;
+        let no_provider = |error| format!("The fake payment provider cannot use {}: {error}.", args.data.display());
+        let directory = std::path::absolute(&args.data).map_err(no_provider)?;
+        let provider = FakeProvider::start(&directory).await.map_err(no_provider)?;
+        let cluster = nodes::Running::start(args, &ports, &provider, &leave).await?;
+        let target = cluster.target(&secrets, args)?;
+        let urls = target.nodes.iter().map(|node| node.http.clone()).collect();
+        provider.send_webhooks_to(urls, target.ca_pem.as_deref()).map_err(no_provider)?;
+        let watcher = watcher::start(target, &args.data, leave.clone())?;
         let played = tokio::select! {
             biased;
             () = leave.clone().asked() => Ok(()),

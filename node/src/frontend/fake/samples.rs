@@ -1,7 +1,7 @@
 //! Catalogue entries and trading data in which every optional field has a value of its own.
 
 use stakehold_actors::{
-    api::{Details, Response},
+    api::{Details, Response, payments::PaymentRequest},
     domain::{
         cash_out::{CashedOut, Hedge, Quote},
         catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
@@ -13,6 +13,7 @@ use stakehold_actors::{
         options::NonRunners,
         order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
         paging::Paged,
+        payments::{Currency, Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView, Provider},
         protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
         starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
         types::{AccountId, EventId, Minor, Reference, RunnerId, Side},
@@ -187,5 +188,28 @@ pub fn protection(account: AccountId) -> ProtectionView {
         limits,
         time_out_ends: Some(AT),
         exclusion: Some(Exclusion { term_ends: AT, ends: None }),
+    }
+}
+
+pub fn payments(request: &PaymentRequest) -> Response {
+    let payment = PaymentView {
+        number: PaymentNumber(1024),
+        id: PaymentId { account: AccountId(7), random: 9 },
+        flow: Flow::Deposit,
+        status: PaymentStatus::Open,
+        amount: Minor(5_000),
+        currency: Currency::new("GBP").unwrap(),
+        reference: Reference::new("d-1").unwrap(),
+        provider: Provider::Generic,
+        provider_id: Some("fake_1".into()),
+        checkout: Some("http://127.0.0.1/checkout".into()),
+        refunded: Minor(1),
+        disputed: Minor(2),
+        created: 3,
+        updated: 4,
+    };
+    match request {
+        PaymentRequest::List(_) => Response::Payments(Paged { next: Some(payment.key()), items: vec![payment] }),
+        _ => Response::Payment(Box::new(payment)),
     }
 }

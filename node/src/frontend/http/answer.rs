@@ -30,7 +30,7 @@ use super::{
     query::unescape,
     request_id::{Identity, REQUEST_ID},
     rights,
-    routes::{self, Access, Act, Answer, Found, ROUTES, Route},
+    routes::{self, Access, Act, Answer, Found, PaymentRoute, ROUTES, Route, Special},
     special::Client,
     upload::{RequestBody, Upload, discard},
 };
@@ -38,6 +38,7 @@ use crate::{
     frontend::service::{Api, CallError, RequestContext},
     protocol::{
         json::{self, acts::REASON},
+        payments::signature,
         problem::Problem,
     },
 };
@@ -165,7 +166,9 @@ impl Api {
                 (context.principal(), self.uploads.read(context.payer(), body).await?)
             }
             None if route.body.is_some() => {
-                (ANONYMOUS, self.uploads.read_at_most(ANONYMOUS, body, PUBLIC_BODY_BYTES_MAX).await?)
+                let is_webhook = matches!(route.act, Act::Special(Special::Payments(PaymentRoute::Webhook(_))));
+                let bytes_max = if is_webhook { signature::BODY_BYTES_MAX } else { PUBLIC_BODY_BYTES_MAX };
+                (ANONYMOUS, self.uploads.read_at_most(ANONYMOUS, body, bytes_max).await?)
             }
             None => (ANONYMOUS, Upload::default()),
         };

@@ -109,6 +109,8 @@ const STAFF: &[Refusal] = &[UnknownStaff];
 const OWN_LOGIN: &[Refusal] = &[UnknownAccount, AccountBlocked, AccountClosed];
 const PROPOSAL: &[Refusal] = &[ApprovalRejected, TooManyApprovals];
 const WALLET_CHANGE: &[Refusal] = &[UnknownAccount, ReferenceReused, InvalidAmount];
+const NEW_PAYMENT: &[Refusal] = &[NoProvider, TooManyPayments];
+const WEBHOOK: &[Code] = &[UNAUTHORIZED, (408, "BODY_TOO_SLOW"), (413, "BODY_TOO_LARGE"), (503, "UNAVAILABLE")];
 
 /// An operation's name, its groups of refusals, and its other errors.
 type Row = (&'static str, &'static [&'static [Refusal]], &'static [Code]);
@@ -238,6 +240,22 @@ const ROWS: &[Row] = &[
         &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, WithdrawalHeld]],
         &[HELD, APPROVAL, FRESH],
     ),
+    ("begin_deposit", &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[AccountClosed, DepositLimit, Excluded]], &[APPROVAL]),
+    (
+        "request_withdrawal",
+        &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[InsufficientFunds, AccountBlocked, WithdrawalHeld]],
+        &[HELD, APPROVAL, FRESH],
+    ),
+    ("account_payments", &[ACCOUNT], &[]),
+    ("payment", &[&[UnknownPayment]], &[]),
+    ("approve_withdrawal", &[&[UnknownPayment, PaymentDecided]], &[]),
+    ("reject_withdrawal", &[&[UnknownPayment, PaymentDecided]], &[]),
+    ("payments", &[], &[]),
+    ("payment_providers", &[], &[]),
+    ("reconcile_payments", &[&[NoProvider]], &[]),
+    ("payment_reconciliation", &[], &[]),
+    ("stripe_webhook", &[&[NoProvider]], WEBHOOK),
+    ("generic_webhook", &[&[NoProvider]], WEBHOOK),
     ("set_cap", &[WALLET_CHANGE], &[]),
     ("set_discount", &[WALLET_CHANGE], &[]),
     ("statement", &[ACCOUNT], &[]),

@@ -50,6 +50,7 @@ mod lifetime;
 mod logins;
 mod members;
 pub mod openapi;
+mod payments;
 pub(super) mod query;
 mod reads;
 pub mod request_id;

@@ -5,7 +5,7 @@ use stakehold_actors::{
     domain::admin::{Role, Roles},
 };
 
-use super::routes::{Access, Act, LogRoute, MemberRoute, Route, Special};
+use super::routes::{Access, Act, LogRoute, MemberRoute, PaymentRoute, Route, Special};
 use crate::frontend::service::{CallError, RequestContext};
 
 pub(super) fn check(route: &Route, context: &RequestContext<'_>) -> Result<(), CallError> {
@@ -27,6 +27,10 @@ fn roles(special: Special) -> Option<Roles> {
         Special::AddCalendarEntry | Special::RemoveCalendarEntry => Some(Roles::of(&[Role::Trader])),
         Special::Log(LogRoute::Entries | LogRoute::Record) => Some(Roles::of(&[Role::Risk, Role::Auditor])),
         Special::Log(LogRoute::Reopen) => Some(Roles::of(&[Role::Admin])),
+        Special::Payments(PaymentRoute::Reconcile) => Some(Roles::of(&[Role::Payments])),
+        Special::Payments(PaymentRoute::Reconciliation) => {
+            Some(Roles::of(&[Role::Payments, Role::Risk, Role::Auditor]))
+        }
         // Tokens, members and backups would each let their holder act as someone else.
         Special::CreateAccount
         | Special::IssueToken
@@ -53,6 +57,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::SignIn(_)
         | Special::Admin(_)
         | Special::Cases(_)
+        | Special::Payments(PaymentRoute::Providers | PaymentRoute::Webhook(_))
         | Special::Log(LogRoute::Status | LogRoute::Checkpoint | LogRoute::Tile | LogRoute::Receipt)
         | Special::Live
         | Special::Ready

@@ -364,6 +364,7 @@ fn bytes_of_list(response: &Response) -> usize {
         Response::Events(_)
         | Response::MarketState(_)
         | Response::MarketRows(_)
+        | Response::Payments(_)
         | Response::OrderDetails(_)
         | Response::ClearedMarkets(_)
         | Response::Depth(_)

@@ -39,6 +39,7 @@ use super::{
     login::Logins,
     membership::Membership,
     metrics::Metrics,
+    payments::PaymentSource,
     request_id::Ids,
     unread::Unread,
     upload::Uploads,
@@ -108,6 +109,8 @@ pub struct Api {
     /// Set by [`Api::use_backup`].
     pub(super) backup: OnceLock<Arc<dyn BackupSource>>,
     pub(super) ledger_log: LogService,
+    /// Set by [`Api::use_payments`].
+    pub(super) payments: OnceLock<Arc<dyn PaymentSource>>,
     /// Set on a real node that `stakehold serve` runs.
     pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
@@ -157,6 +160,7 @@ impl Api {
             forecast: OnceLock::new(),
             backup: OnceLock::new(),
             ledger_log: LogService::default(),
+            payments: OnceLock::new(),
             founder: OnceLock::new(),
             stop,
             limits,

@@ -82,6 +82,7 @@ impl Efforts {
             | Request::ListAccounts { .. }
             | Request::Deposit { .. }
             | Request::Withdraw { .. }
+            | Request::Payment(_)
             | Request::SetAccountCap { .. }
             | Request::SetAccountDiscount { .. }
             | Request::Heartbeat { .. }

@@ -10,6 +10,7 @@ mod ledger_log;
 mod logins;
 mod members;
 pub(crate) mod otlp;
+mod payments;
 mod sportsbook;
 pub(super) mod streams;
 mod threads;
@@ -79,6 +80,7 @@ struct Counts {
     forecast: forecast::ForecastMetrics,
     backup: backup::BackupMetrics,
     ledger_log: ledger_log::LogMetrics,
+    payments: payments::PaymentMetrics,
     members: members::MemberMetrics,
     threads: OnceLock<Threads>,
     otlp: OnceLock<Arc<otlp::OtlpCounts>>,
@@ -121,6 +123,7 @@ impl Metrics {
             forecast: forecast::ForecastMetrics::default(),
             backup: backup::BackupMetrics::default(),
             ledger_log: ledger_log::LogMetrics::default(),
+            payments: payments::PaymentMetrics::default(),
             members: members::MemberMetrics::default(),
             threads: OnceLock::new(),
             otlp: OnceLock::new(),
@@ -281,6 +284,7 @@ impl Collector for Counts {
         self.forecast.encode(&mut to)?;
         self.backup.encode(&mut to)?;
         self.ledger_log.encode(&mut to)?;
+        self.payments.encode(&mut to)?;
         self.otlp.get().map_or(Ok(()), |otlp| otlp.encode(&mut to))?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;

@@ -21,6 +21,7 @@
 //! - [`membership`]: lists and changes the cluster's members.
 //! - [`forecast`], [`backup`], [`founding`]: access to the traffic forecast, the backup and `stakehold found`.
 //! - [`ledger_log`]: access to checkpoints, tiles and receipts.
+//! - [`payments`]: access to webhooks and reconciliation.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
@@ -46,6 +47,7 @@ pub mod limits;
 pub(crate) mod login;
 pub(crate) mod membership;
 pub mod metrics;
+pub(crate) mod payments;
 pub mod request_id;
 mod ticket;
 pub mod unread;

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     ledger,
+    payments::Provider,
     records::{Fill, FillKind, LoginKind, PaymentKind, Record},
     types::{AccountId, MarketId, Minor, OrderId, RunnerId, Side},
 };
@@ -67,7 +68,7 @@ pub enum EventContent {
     Limit(LimitEvent),
     /// A case when it is opened, and after each review.
     Case(Box<Case>),
-    /// A deposit or a withdrawal.
+    /// A deposit, a withdrawal, or a later step of one.
     Payment {
         account: u64,
         #[schema(value_type = named::PaymentKind)]
@@ -132,17 +133,42 @@ pub struct LedgerCheckpoint {
 #[non_exhaustive]
 pub enum LedgerAccount {
     External,
-    Wallet { account: u64 },
-    Owed { account: u64 },
-    Margin { market: u64, account: u64 },
-    Held { market: u64, account: u64 },
-    Clearing { market: u64 },
+    Wallet {
+        account: u64,
+    },
+    Owed {
+        account: u64,
+    },
+    Margin {
+        market: u64,
+        account: u64,
+    },
+    Held {
+        market: u64,
+        account: u64,
+    },
+    Clearing {
+        market: u64,
+    },
     Commission,
     Rounding,
-    Transit { from: u16, to: u16 },
+    Transit {
+        from: u16,
+        to: u16,
+    },
     Cross,
-    Ticket { ticket: u64, account: u64 },
+    Ticket {
+        ticket: u64,
+        account: u64,
+    },
     Book,
+    Provider {
+        #[schema(value_type = named::Provider)]
+        provider: Provider,
+    },
+    Payout {
+        account: u64,
+    },
 }
 
 impl From<Event> for JournalEvent {
@@ -202,6 +228,8 @@ impl From<ledger::Account> for LedgerAccount {
     fn from(account: ledger::Account) -> Self {
         use ledger::Account as A;
         match account {
+            A::Provider(provider) => Self::Provider { provider },
+            A::Payout(AccountId(account)) => Self::Payout { account },
             A::External => Self::External,
             A::Wallet(AccountId(account)) => Self::Wallet { account },
             A::Owed(AccountId(account)) => Self::Owed { account },

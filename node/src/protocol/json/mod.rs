@@ -2,6 +2,7 @@
 //! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
 //!
 //! - [`accounts`]: wallets, statements and tokens.
+//! - [`payments`]: deposits and withdrawals through a provider.
 //! - [`logins`]: passwords, keys, sessions and profiles.
 //! - [`sign_in`], [`factors`]: logging in, and second factors.
 //! - [`staff`], [`acts`]: staff and the policy; acts and approvals.
@@ -63,6 +64,7 @@ pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
+pub mod payments;
 pub mod protection;
 pub(crate) mod sign_in;
 pub mod sportsbook;
@@ -212,6 +214,8 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
             let orders = list.into_iter().map(|view| orders::Order::new(facts_of(view.order), view)).collect();
             bytes(&orders::Orders { orders, next: None })
         }
+        R::Payment(view) => bytes(&payments::Payment::from(*view)),
+        R::Payments(page) => bytes(&payments::Payments::from(page)),
         R::Done => bytes(&Empty {}),
         R::Status(view) => bytes(&cluster::Status::from(*view)),
         R::Audit(view) => bytes(&cluster::Audit {

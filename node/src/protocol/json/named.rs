@@ -149,12 +149,26 @@ words!(
 words!(Period, "DAY" "WEEK" "MONTH", "A rolling period of 24 hours, 7 days or 31 days.");
 words!(
     Rule,
-    "dumping" "wash" "spoofing" "late_betting" "velocity" "takeover" "debt" "odds" "traffic" "anomaly",
+    "dumping" "wash" "spoofing" "late_betting" "velocity" "takeover" "debt" "odds" "traffic" "anomaly"
+    "chargeback" "payment",
     "The detector that opened a case."
 );
 words!(CaseStatus, "OPEN" "CONFIRMED" "DISMISSED", "An open case waits for review.");
 words!(LoginKind, "LOGIN" "CREDENTIALS", "A login, or a change of a password, factor, key or recovery codes.");
-words!(PaymentKind, "DEPOSIT" "WITHDRAWAL", "Whether money entered or left the exchange.");
+words!(
+    PaymentKind,
+    "DEPOSIT" "WITHDRAWAL" "REFUND" "CHARGEBACK" "CHARGEBACK_REVERSAL" "PAYOUT_REQUEST" "PAYOUT" "PAYOUT_FAILURE"
+    "PAYOUT_RETURN",
+    "How money moved. A `WITHDRAWAL` is instant. One through a provider begins with a `PAYOUT_REQUEST`."
+);
+words!(PaymentFlow, "DEPOSIT" "WITHDRAWAL", "Whether a payment brings money in or takes it out.");
+words!(
+    PaymentStatus,
+    "AWAITING_APPROVAL" "REQUESTED" "OPEN" "CAPTURED" "SENDING" "PAID" "FAILED" "RETURNED",
+    "A deposit is requested, open, and then captured or failed. A withdrawal may await approval, and is requested, \
+     sending, and then paid or failed. A paid one can be returned."
+);
+words!(Provider, "generic" "stripe", "A payment provider.");
 words!(PricePolicy, "EXACT" "BETTER" "ANY", "Whether a ticket accepts no other price, which is the default, a higher one, or any.");
 words!(
     TicketStatus,

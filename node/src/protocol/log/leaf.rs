@@ -145,6 +145,8 @@ impl fmt::Display for AccountName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Account::External => f.write_str("external"),
+            Account::Provider(provider) => write!(f, "provider:{}", provider.name()),
+            Account::Payout(account) => write!(f, "payout:{account}"),
             Account::Wallet(account) => write!(f, "wallet:{account}"),
             Account::Owed(account) => write!(f, "owed:{account}"),
             Account::Margin(market, account) => write!(f, "margin:{market}:{account}"),

@@ -35,6 +35,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     check_writable(&config.data)?;
     let keys = encryption_keys(config).await?;
     let log = ledger_log::Settings::load(config).map_err(StartError::LedgerLog)?;
+    super::Providers::load(config).map_err(StartError::Payments)?;
     let holder = RealDisk::holder(&config.data);
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());

@@ -13,7 +13,7 @@ use stakehold_raft::{
 
 use super::{StartError, read};
 use crate::{
-    config::{Config, encryption::KEY_FILE, keys::Key},
+    config::{Config, encryption::KEY_FILE, keys::Key, payments::Endpoint},
     frontend::service::membership::Membership,
     identity::{
         founding::FoundingRecord,
@@ -74,6 +74,12 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("encryption.key_file", if config.encryption.is_on() { KEY_FILE } else { "" }.to_owned()),
         ("log.witnesses", config.ledger_log.witnesses.clone()),
         ("log.witness_quorum", config.ledger_log.witness_quorum.to_string()),
+        ("payments.stripe_url", config.payments.stripe.url.clone().unwrap_or_default()),
+        ("payments.generic_url", config.payments.generic.url.clone().unwrap_or_default()),
+        ("payments.stripe_secrets_file", secrets_path(&config.payments.stripe, "stripe.secrets")),
+        ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
+        ("payments.approve_above", config.payments.approve_above.0.to_string()),
+        ("payments.timeout_ms", config.payments.timeout.as_millis().to_string()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
         ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),
@@ -93,6 +99,12 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
     ];
     let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
     settings.into_iter().filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
+}
+
+/// The full path of a provider's secrets, which a node that joins must have too. `default` if the provider is off.
+fn secrets_path(endpoint: &Endpoint, default: &str) -> String {
+    let path = endpoint.url.as_ref().and_then(|_| std::path::absolute(&endpoint.secrets_file).ok());
+    path.map_or(default.into(), |path| path.display().to_string())
 }
 
 /// Resolves shortly after this node has learnt that it was removed.

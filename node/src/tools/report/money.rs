@@ -6,7 +6,10 @@ use serde::Deserialize;
 use stakehold_actors::domain::{cases::DAY_MS, records::PaymentKind};
 
 use super::{Entry, Field, ReportError, Sheet, Table};
-use crate::protocol::json::events::{LedgerAccount, LedgerBalance, LedgerPosting};
+use crate::protocol::json::{
+    events::{LedgerAccount, LedgerBalance, LedgerPosting},
+    word,
+};
 
 /// The data of an `open` or a `post` event.
 #[derive(Deserialize)]
@@ -27,7 +30,7 @@ pub(super) struct Payments;
 
 impl Table for Payments {
     fn columns(&self) -> &'static str {
-        "cell sequence account deposit withdrawal reference"
+        "cell sequence account deposit withdrawal reference kind"
     }
 
     fn types(&self) -> &'static [&'static str] {
@@ -43,10 +46,17 @@ impl Table for Payments {
             reference: String,
         }
         let Payment { account, kind, amount, reference } = entry.data()?;
-        let part = |of| Field::Sum(if kind == of { amount.into() } else { 0 });
+        let (deposit, withdrawal) = match kind {
+            PaymentKind::Deposit | PaymentKind::ChargebackReversal => (amount, 0),
+            PaymentKind::Refund | PaymentKind::Chargeback => (-amount, 0),
+            PaymentKind::Withdrawal | PaymentKind::Payout => (0, amount),
+            PaymentKind::PayoutReturn => (0, -amount),
+            // The money has stayed in the exchange.
+            PaymentKind::PayoutRequest | PaymentKind::PayoutFailure => return Ok(()),
+        };
         let mut fields = entry.place();
-        fields.extend([Field::number(account), part(PaymentKind::Deposit), part(PaymentKind::Withdrawal)]);
-        fields.push(Field::Text(reference));
+        fields.extend([Field::number(account), Field::Sum(deposit.into()), Field::Sum(withdrawal.into())]);
+        fields.extend([Field::Text(reference), Field::Text(word(kind))]);
         Ok(sheet.item(entry.at, &fields)?)
     }
 }
@@ -106,11 +116,12 @@ impl Liability {
         let (holder, column) = match account {
             LedgerAccount::Wallet { account } => (Some(account), 0),
             LedgerAccount::Margin { account, .. } | LedgerAccount::Ticket { account, .. } => (Some(account), 1),
-            LedgerAccount::Held { account, .. } => (Some(account), 2),
+            LedgerAccount::Held { account, .. } | LedgerAccount::Payout { account } => (Some(account), 2),
             LedgerAccount::Owed { account } => (Some(account), 3),
             LedgerAccount::Clearing { .. } => (None, 4),
             LedgerAccount::Transit { .. } => (None, Self::IN_FLIGHT),
             LedgerAccount::External
+            | LedgerAccount::Provider { .. }
             | LedgerAccount::Commission
             | LedgerAccount::Rounding
             | LedgerAccount::Cross

@@ -159,6 +159,8 @@ pub(super) struct Payment {
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum PaymentKind {
     Deposit,
+    /// Through a provider, the request counts: it is the customer's act, and a hold can still stop the payout.
+    #[serde(alias = "PAYOUT_REQUEST")]
     Withdrawal,
     #[serde(other)]
     Other,

@@ -134,3 +134,12 @@ fn the_trained_model_reports_a_huge_stake_names_it_and_asks_for_no_hold() {
     huge_bet(&mut untrained);
     assert!(untrained.alerts(Rule::Anomaly).is_empty());
 }
+
+#[test]
+fn a_withdrawal_through_a_provider_counts_when_it_is_requested() {
+    for (kind, alerts) in [("PAYOUT_REQUEST", 1), ("PAYOUT", 0)] {
+        let mut journal = Journal::new();
+        journal.pay(1, 100_000).wait(HOUR).payment(1, kind, 80_000);
+        assert_eq!(journal.alerts(Rule::Velocity).len(), alerts, "{kind}");
+    }
+}

@@ -115,12 +115,12 @@ impl Journal {
         let (wallet, external) = (json!({"kind": "wallet", "account": account}), json!({"kind": "external"}));
         let (kind, from, to) =
             if amount > 0 { ("DEPOSIT", external, wallet) } else { ("WITHDRAWAL", wallet, external) };
-        self.record(
-            WALLETS,
-            "payment",
-            json!({"account": account, "kind": kind, "amount": amount.abs(), "reference": "r"}),
-        );
-        self.post(WALLETS, from, to, amount.abs())
+        self.payment(account, kind, amount.abs()).post(WALLETS, from, to, amount.abs())
+    }
+
+    /// The record alone, without its posting.
+    pub fn payment(&mut self, account: u64, kind: &str, amount: i64) -> &mut Self {
+        self.record(WALLETS, "payment", json!({"account": account, "kind": kind, "amount": amount, "reference": "r"}))
     }
 
     pub fn login(&mut self, account: u64, kind: &str, new_network: bool) -> &mut Self {

@@ -153,6 +153,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Reconcile { market }
         | Command::Finalise { market } => there(cells, *market),
         Command::Amend(call) => there(cells, call.market),
+        Command::Payment(command) => Some(cells.cell_of(kind::ACCOUNT, command.account().0)),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
         Command::Sportsbook(command) => sportsbook::cell_of(cells, command),
@@ -235,6 +236,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::ReplaceWith { .. }
         | Request::GetAccount { .. }
         | Request::Statement { .. }
+        | Request::Payment(_)
         | Request::ListMarkets
         | Request::GetMarket { .. }
         | Request::Book { .. }

@@ -23,6 +23,7 @@ use super::{
     filing::SEALS,
     lifecycle::Moves,
     market::Market,
+    payments::Payment,
     sportsbook::Book,
     wallet::{MAX_BALANCE, Wallet},
 };
@@ -116,6 +117,9 @@ pub struct Cell {
     /// How often everything of an account was cancelled, in all markets.
     pub(super) cancels: BTreeMap<AccountId, u64>,
     pub wallets: BTreeMap<AccountId, Wallet>,
+    pub(super) payments: Vec<Payment>,
+    /// Until when a chargeback holds an account's withdrawals.
+    pub(super) holds: BTreeMap<AccountId, Stamp>,
     pub markets: BTreeMap<MarketId, Market>,
     created: u64,
     pub(super) placed: u64,
@@ -162,6 +166,8 @@ impl Cell {
             format: 1,
             cancels: BTreeMap::new(),
             wallets: BTreeMap::new(),
+            payments: vec![],
+            holds: BTreeMap::new(),
             markets: BTreeMap::new(),
             created: 0,
             placed: 0,
@@ -280,6 +286,7 @@ impl Cell {
             | Command::RemoveRunner { reference, .. }
             | Command::Settle { reference, .. }
             | Command::Resettle { reference, .. } => self.once(command, None, reference),
+            Command::Payment(command) => self.payment(command),
             Command::Fund(fund) => self.fund(fund, busy),
             Command::Heartbeat { account, timeout_ms } => self.heartbeat(*account, *timeout_ms),
             Command::CancelEverywhere { account } => {
@@ -362,12 +369,25 @@ impl Cell {
         account: Option<AccountId>,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
+        self.once_by(command, account, reference, |cell| cell.first(command))
+    }
+
+    /// As [`once`](Self::once), where `first` is the effect. A hold is not remembered.
+    pub(super) fn once_by(
+        &mut self,
+        command: &Command,
+        account: Option<AccountId>,
+        reference: &Reference,
+        first: impl FnOnce(&mut Self) -> Result<Verdict, Refusal>,
+    ) -> Result<Verdict, Refusal> {
         let key = (account, reference.clone());
         if let Some((first, answer)) = self.calls.get(&key) {
             return if first == command { Ok(answer.clone()) } else { Err(Refusal::ReferenceReused) };
         }
-        let verdict = self.first(command).unwrap_or_else(Verdict::Refused);
-        self.calls.insert(key, (command.clone(), verdict.clone()));
+        let verdict = first(self).unwrap_or_else(Verdict::Refused);
+        if verdict != Verdict::Refused(Refusal::WithdrawalHeld) {
+            self.calls.insert(key, (command.clone(), verdict.clone()));
+        }
         Ok(verdict)
     }
 
@@ -398,6 +418,7 @@ impl Cell {
             }
             Command::Withdraw { account, amount, reference } => {
                 let sum = checked(*amount)?;
+                self.require_no_hold(*account)?;
                 let wallet = self.wallet(*account)?;
                 wallet.take(sum)?;
                 wallet.note(stamp, "withdraw", sum, None, Some(reference));

@@ -46,7 +46,7 @@ fn moved(line: &StatementLine) -> (u64, &str, Minor, Option<MarketId>, Option<&R
 fn worth(line: &StatementLine) -> (i64, i64) {
     let after = line.available.0 - line.owed.0;
     match &*line.kind {
-        "withdraw" | "fund" | "collect" => (after + line.amount.0, after),
+        "withdraw" | "fund" | "collect" | "reversal" => (after + line.amount.0, after),
         _ => (after - line.amount.0, after),
     }
 }

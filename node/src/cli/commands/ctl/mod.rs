@@ -7,6 +7,7 @@
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`tickets`], [`sportsbook`]: fixed-odds bets; odds, offers and the house's terms.
+//! - [`payments`]: deposits and withdrawals through a provider.
 //! - [`log`]: the ledger log.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
@@ -43,6 +44,7 @@ mod nodes;
 mod order_details;
 mod orders;
 pub(super) mod parse;
+mod payments;
 mod protection;
 mod secrets;
 mod selection;
@@ -213,6 +215,9 @@ pub enum CtlCommand {
     /// Cases of suspected fraud: review them, and end their holds.
     #[command(subcommand, visible_alias = "case")]
     Cases(cases::CasesCommand),
+    /// Deposits and withdrawals through a payment provider: approve them, and reconcile.
+    #[command(subcommand, visible_alias = "payment")]
+    Payments(payments::PaymentsCommand),
     /// The signed ledger log: checkpoints, receipts and exports.
     #[command(subcommand)]
     Log(log::LogCommand),
@@ -325,6 +330,7 @@ impl<'a> Session<'a> {
     async fn execute(&self, command: CtlCommand) -> Result<Output, ClientError> {
         match command {
             CtlCommand::Accounts(command) => accounts::run(self, command).await,
+            CtlCommand::Payments(command) => payments::run(self, command).await,
             CtlCommand::Markets(command) => markets::run(self, command).await,
             CtlCommand::Orders(command) => orders::run(self, command).await,
             CtlCommand::Cluster(command) => cluster::run(self, command).await,

@@ -31,6 +31,7 @@ use crate::{
         signals::Leave,
         world::{SystemClock, SystemEntropy},
     },
+    tools::fake_provider::FakeProvider,
 };
 
 pub const NODES: u16 = 3;
@@ -173,9 +174,10 @@ pub struct Running {
 
 impl Running {
     /// Starts all nodes that have not been decommissioned. They drain when `leave` resolves.
-    pub async fn start(args: &DevArgs, ports: &Ports, leave: &Leave) -> Result<Self, String> {
+    pub async fn start(args: &DevArgs, ports: &Ports, provider: &FakeProvider, leave: &Leave) -> Result<Self, String> {
         let mut exchange_ports = exchange_api::Ports::choose(args, ports)?;
-        let configs = (1..=NODES).map(|n| config(args, n, ports, &exchange_ports)).collect::<Result<Vec<_>, _>>()?;
+        let configs =
+            (1..=NODES).map(|n| config(args, n, ports, &exchange_ports, provider)).collect::<Result<Vec<_>, _>>()?;
         let address = |config: &Config| NodeAddress {
             id: config.node.0,
             http: url(config),
@@ -250,7 +252,13 @@ impl Running {
     }
 }
 
-fn config(args: &DevArgs, n: u16, ports: &Ports, exchange: &exchange_api::Ports) -> Result<Config, String> {
+fn config(
+    args: &DevArgs,
+    n: u16,
+    ports: &Ports,
+    exchange: &exchange_api::Ports,
+    provider: &FakeProvider,
+) -> Result<Config, String> {
     let set = |key: String, value: String| Override { key, value, origin: "`stakehold dev`".into() };
     let (http, quic) = ports[&n];
     let exchange = exchange.nodes[usize::from(n - 1)];
@@ -260,6 +268,8 @@ fn config(args: &DevArgs, n: u16, ports: &Ports, exchange: &exchange_api::Ports)
         set("listen.exchange_api".into(), format!("127.0.0.1:{}", exchange.port)),
         set("listen.exchange_stream".into(), format!("127.0.0.1:{}", exchange.stream_port)),
         set("tls.http".into(), args.tls.to_string()),
+        set("payments.generic_url".into(), provider.url().into()),
+        set("payments.generic_secrets_file".into(), provider.secrets_file().display().to_string()),
     ];
     for (peer, (_, quic)) in ports.iter().filter(|(peer, _)| **peer != n) {
         overrides.push(set(format!("peers.n{peer}"), format!("127.0.0.1:{quic}")));

@@ -191,7 +191,7 @@ impl History {
             if line.market.is_some() || line.amount == Minor::ZERO {
                 continue;
             }
-            let is_debit = matches!(line.kind.as_str(), "withdraw" | "fund" | "collect");
+            let is_debit = matches!(line.kind.as_str(), "withdraw" | "fund" | "collect" | "reversal");
             let amount = if is_debit { -line.amount } else { line.amount };
             self.entries.push(Entry { at: line.at, amount, cause: Cause::Transfer(line.number) });
         }

@@ -22,6 +22,7 @@ mod markets;
 mod members;
 mod node;
 mod orders;
+mod payments;
 mod protection;
 mod sign_in;
 mod sportsbook;
@@ -34,7 +35,7 @@ use utoipa::ToSchema;
 
 pub use self::{
     admin::AdminRoute, backup::BackupRoute, cases::CaseRoute, ledger_log::LogRoute, logins::LoginRoute,
-    members::MemberRoute, sign_in::SignInRoute,
+    members::MemberRoute, payments::PaymentRoute, sign_in::SignInRoute,
 };
 use super::{
     input::{Input, ME, STAFF_ME},
@@ -128,6 +129,7 @@ pub enum Special {
     Admin(AdminRoute),
     Cases(CaseRoute),
     Log(LogRoute),
+    Payments(PaymentRoute),
 }
 
 /// Name and description of a query parameter.
@@ -325,6 +327,18 @@ pub static ROUTES: &[Route] = &[
     accounts::SET_CAP,
     accounts::SET_DISCOUNT,
     accounts::STATEMENT,
+    payments::DEPOSIT,
+    payments::WITHDRAW,
+    payments::OF_ACCOUNT,
+    payments::SHOW,
+    payments::APPROVE,
+    payments::REJECT,
+    payments::LIST,
+    payments::PROVIDERS,
+    payments::RECONCILE,
+    payments::RECONCILIATION,
+    payments::STRIPE_WEBHOOK,
+    payments::GENERIC_WEBHOOK,
     cleared::MARKETS,
     cleared::MARKET,
     cleared::ORDERS,

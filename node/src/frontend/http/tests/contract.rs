@@ -130,7 +130,7 @@ pub(super) fn body(name: &str) -> Value {
         "void" => json!({"reference": "v-1"}),
         "remove_runner" => json!({"runner": 2, "factor": 20000}),
         "create_account" => json!({"name": "Bob"}),
-        "deposit" | "withdraw" => json!({"amount": 1000, "reference": "d-1"}),
+        "deposit" | "withdraw" | "begin_deposit" | "request_withdrawal" => json!({"amount": 1000, "reference": "d-1"}),
         "log_in" => json!({"user": "nobody", "password": "long enough"}),
         "present_factor" => json!({"ticket": "unknown", "code": "123456"}),
         "redeem_reset_code" => json!({"code": "unknown", "password": "long enough"}),
@@ -192,6 +192,8 @@ async fn every_route_answers_as_the_document_says() {
         let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
         let expected = match route.name {
             "withdraw" => 422,
+            // The fake has no payment provider.
+            "reconcile_payments" | "stripe_webhook" | "generic_webhook" => 409,
             "remove_calendar_entry" => 404,
             // The fake has no ledger log.
             "receipt" | "log_status" | "reopen_log" => 404,

@@ -63,6 +63,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{approval}", "1024")
         .replace("{case}", "1024")
         .replace("{ticket}", "9")
+        .replace("{payment}", "1024")
         .replace("{cell}", "0")
         .replace("{level}", "0")
         .replace("{tile}", "000")

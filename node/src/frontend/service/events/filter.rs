@@ -116,11 +116,13 @@ fn party(posting: &Posting) -> Option<AccountId> {
 fn holder(account: Account) -> Option<AccountId> {
     match account {
         Account::Wallet(id)
+        | Account::Payout(id)
         | Account::Owed(id)
         | Account::Margin(_, id)
         | Account::Held(_, id)
         | Account::Ticket(_, id) => Some(id),
         Account::External
+        | Account::Provider(_)
         | Account::Clearing(_)
         | Account::Commission
         | Account::Rounding

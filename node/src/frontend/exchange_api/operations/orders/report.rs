@@ -91,6 +91,10 @@ impl From<Refusal> for Failure {
             | R::UnknownEvent
             | R::InPlayNotAllowed
             | R::WithdrawalHeld
+            | R::UnknownPayment
+            | R::NoProvider
+            | R::TooManyPayments
+            | R::PaymentDecided
             | R::DepositLimit
             | R::CoolingOff
             | R::NoPendingIncrease

@@ -1,0 +1,250 @@
+//! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::payments).
+
+use stakehold_raft::machine::Stamp;
+
+use super::{
+    Cell,
+    accounts::{Call, check_amount},
+    apply_context::ApplyContext,
+};
+use crate::domain::{
+    admin::Direction,
+    cases::{DAY_MS, Rule},
+    command::Verdict,
+    content::{ANY_CONTENT, content},
+    format,
+    paging::Paged,
+    payments::{
+        Facts, Flow, Holder, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand, PaymentId, PaymentKey,
+        PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
+    },
+    references::{Key, Known, Stored},
+    types::{AccountId, Minor, Reference, Refusal},
+    wallet::MAX_BALANCE,
+};
+
+impl Cell {
+    pub(super) fn payment_command(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        command: PaymentCommand,
+    ) -> Result<Verdict, Refusal> {
+        if self.format < format::PAYMENTS {
+            return Err(Refusal::WrongState);
+        }
+        let by_id = |id| self.payments.by_id(id).cloned().ok_or(Refusal::UnknownPayment);
+        match command {
+            PaymentCommand::Begin(call) => {
+                let NewPayment { id, flow, amount, ref reference, .. } = call;
+                return self.wallet_call(ctx.stamp, id.account, reference, &Call::Pay(flow, amount), amount, |cell| {
+                    cell.begin_payment(ctx, call.clone())
+                });
+            }
+            PaymentCommand::Review { account, payment, approves } => {
+                let payment = self.own_payment(account, payment).ok_or(Refusal::UnknownPayment)?.clone();
+                self.review_withdrawal(ctx, payment, approves)?;
+            }
+            PaymentCommand::Send(id) => self.send_withdrawal(ctx, by_id(id)?)?,
+            PaymentCommand::Observe(id, seen) => self.observe(ctx, &by_id(id)?, &seen)?,
+            PaymentCommand::Abandon(id) => {
+                let payment = by_id(id)?;
+                if (payment.call.flow, payment.status()) == (Flow::Deposit, PaymentStatus::Requested) {
+                    self.fail_payment(ctx, payment);
+                }
+            }
+            PaymentCommand::Missing(id) => self.miss(ctx, by_id(id)?),
+        }
+        Ok(Verdict::Done)
+    }
+
+    fn begin_payment(&mut self, ctx: &mut ApplyContext<'_>, call: NewPayment) -> Result<(), Refusal> {
+        let (now, account, amount) = (ctx.stamp, call.id.account, call.amount);
+        check_amount(amount)?;
+        let available = self.wallets.get(account).ok_or(Refusal::UnknownAccount)?.available();
+        if self.payments.by_id(call.id).is_some() {
+            return Err(Refusal::ReferenceReused);
+        }
+        match call.flow {
+            Flow::Deposit => {
+                self.admin.check_payment(now, account, Direction::Deposit)?;
+                self.check_deposit_limit(now, account, amount)?;
+                if available + amount > MAX_BALANCE {
+                    return Err(Refusal::InvalidAmount);
+                }
+            }
+            Flow::Withdrawal => {
+                self.admin.check_payment(now, account, Direction::Withdrawal)?;
+                self.check_holds(now, account, amount)?;
+                if available < amount {
+                    return Err(Refusal::InsufficientFunds);
+                }
+            }
+        }
+        let last_day =
+            || self.payments.of_account(account).take_while(|other| now < other.created.saturating_add(DAY_MS));
+        let unfinished = self.payments.of_account(account).filter(|other| other.status().is_unfinished());
+        if unfinished.count() >= UNFINISHED_MAX || last_day().count() >= PER_DAY_MAX {
+            return Err(Refusal::TooManyPayments);
+        }
+        let withdrawn =
+            last_day().filter(|other| other.call.flow == Flow::Withdrawal && other.holder() != Holder::Wallet);
+        let withdrawn: Minor = withdrawn.map(|other| other.call.amount).sum();
+        let awaits_approval = call.flow == Flow::Withdrawal && withdrawn + amount > call.approve_above;
+        self.store_payment(ctx, Payment { awaits_approval, ..self.payments.draft(now, self.head.id, call) });
+        Ok(())
+    }
+
+    /// Checks exclusions and deposit limits. Deposits that can still be paid count as if they were.
+    pub(super) fn check_deposit_limit(&self, now: Stamp, account: AccountId, amount: Minor) -> Result<(), Refusal> {
+        self.protections.check_deposit(now, account, amount + self.unpaid_deposits(account))
+    }
+
+    fn unpaid_deposits(&self, account: AccountId) -> Minor {
+        let deposits = self.payments.of_account(account).filter(|payment| payment.call.flow == Flow::Deposit);
+        deposits.filter(|payment| payment.status().is_unfinished()).map(|payment| payment.call.amount).sum()
+    }
+
+    fn review_withdrawal(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        payment: Payment,
+        approves: bool,
+    ) -> Result<(), Refusal> {
+        use PaymentStatus::{AwaitingApproval, Failed, Paid, Requested, Returned, Sending};
+        match (payment.call.flow, payment.status(), approves) {
+            (_, AwaitingApproval, true) => self.store_payment(ctx, Payment { awaits_approval: false, ..payment }),
+            (Flow::Withdrawal, AwaitingApproval | Requested, false) => self.fail_payment(ctx, payment),
+            (_, Sending, false) if payment.is_overdue(ctx.stamp) => self.fail_payment(ctx, payment),
+            (Flow::Withdrawal, Requested | Sending | Paid | Returned, true) | (Flow::Withdrawal, Failed, false) => {}
+            _ => return Err(Refusal::PaymentDecided),
+        }
+        Ok(())
+    }
+
+    fn send_withdrawal(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) -> Result<(), Refusal> {
+        match (payment.call.flow, payment.status()) {
+            (Flow::Withdrawal, PaymentStatus::Requested) if self.owes(payment.call.id.account) => {
+                self.fail_payment(ctx, payment);
+            }
+            (Flow::Withdrawal, PaymentStatus::Requested) => {
+                self.check_allowed(ctx.stamp, &payment)?;
+                self.store_payment(ctx, Payment { sent: Some(ctx.stamp), ..payment });
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn observe(&mut self, ctx: &mut ApplyContext<'_>, payment: &Payment, seen: &Observation) -> Result<(), Refusal> {
+        seen.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        match payment.observing(ctx.stamp, seen) {
+            Ok(next) if next == *payment => {}
+            Ok(next) => self.store_payment(ctx, next),
+            Err(what) => {
+                let Observation { provider_id, amount, currency, .. } = seen;
+                let problem = format!("The provider reports another {what}: {provider_id} over {amount} {currency}.");
+                self.open_payment_case(ctx.stamp, Rule::Payment, payment, &problem);
+            }
+        }
+        Ok(())
+    }
+
+    fn miss(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) {
+        if payment.provider_id.is_some() || payment.is_overdue(ctx.stamp) {
+            self.open_payment_case(ctx.stamp, Rule::Payment, &payment, "The provider does not know it.");
+            if payment.status() == PaymentStatus::Open {
+                self.fail_payment(ctx, payment);
+            }
+        }
+    }
+
+    fn fail_payment(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) {
+        let facts = Facts { failed: true, ..payment.facts.clone() };
+        self.store_payment(ctx, Payment { facts, checkout: None, ..payment });
+    }
+
+    fn owes(&self, account: AccountId) -> bool {
+        self.wallets.get(account).is_some_and(|wallet| wallet.owed().is_positive())
+    }
+
+    /// The blocks, bars and holds that may have come since the payment began.
+    pub(super) fn check_allowed(&self, now: Stamp, payment: &Payment) -> Result<(), Refusal> {
+        let account = payment.call.id.account;
+        match payment.call.flow {
+            Flow::Deposit => {
+                self.admin.check_payment(now, account, Direction::Deposit)?;
+                self.protections.require_not_barred(now, account)
+            }
+            Flow::Withdrawal if self.cases.holds(now, account) => Err(Refusal::WithdrawalHeld),
+            Flow::Withdrawal => self.admin.check_payment(now, account, Direction::Withdrawal),
+        }
+    }
+
+    /// After a restore, takes over the payments that the provider may know from the `latest` known state, without
+    /// their facts: the provider supplies those again. The old cluster may have rejected any unsent withdrawal, so each
+    /// needs a new approval.
+    pub(super) fn recover_payments(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
+        for later in latest.into_iter().flat_map(|cell| cell.payments.all()) {
+            let NewPayment { id, flow, amount, ref reference, .. } = later.call;
+            let Some(wallet) = self.wallets.get(id.account) else { continue };
+            if later.provider_id.is_none() && (later.sent.is_none() || later.facts.failed) {
+                continue;
+            }
+            let (key, receipt) =
+                (Key::wallet(id.account, reference), Stored::Wallet { amount, available: wallet.available() });
+            if self.lookup_call(key, ANY_CONTENT) == Known::New {
+                self.remember_call(key, content(&Call::Pay(flow, amount)), &receipt);
+            }
+            let own = self.payments.by_id(id).cloned();
+            let own = own.unwrap_or_else(|| self.payments.draft(ctx.stamp, self.head.id, later.call.clone()));
+            if own.provider_id.is_none() {
+                self.store_payment(ctx, Payment { sent: later.sent, provider_id: later.provider_id.clone(), ..own });
+            }
+        }
+        let unsent = self.payments.unfinished().filter(|own| own.call.flow == Flow::Withdrawal && own.sent.is_none());
+        for payment in unsent.cloned().collect::<Vec<_>>() {
+            self.store_payment(ctx, Payment { awaits_approval: true, ..payment });
+        }
+    }
+
+    fn own_payment(&self, account: AccountId, number: PaymentNumber) -> Option<&Payment> {
+        self.payments.get(number).filter(|payment| payment.call.id.account == account)
+    }
+
+    pub fn payment(&self, account: AccountId, number: PaymentNumber) -> Option<PaymentView> {
+        self.own_payment(account, number).map(Payment::view)
+    }
+
+    pub fn payment_by_id(&self, id: PaymentId) -> Option<PaymentView> {
+        self.payments.by_id(id).map(Payment::view)
+    }
+
+    pub fn payment_by_reference(&self, account: AccountId, reference: &Reference) -> Option<PaymentView> {
+        self.payments.of_account(account).find(|payment| payment.call.reference == *reference).map(Payment::view)
+    }
+
+    /// Newest first.
+    pub fn find_payments(&self, query: &PaymentQuery) -> Paged<PaymentView, PaymentKey> {
+        self.payments.find(self.head.id, query)
+    }
+
+    /// Whether committing the observation would change nothing.
+    pub fn has_observed(&self, id: PaymentId, seen: &Observation) -> bool {
+        self.payments.by_id(id).is_some_and(|payment| payment.observing(0, seen).as_ref() == Ok(payment))
+    }
+
+    /// What the leader must do for the unfinished payments, oldest first.
+    pub fn payment_steps(&self, now: Stamp) -> impl Iterator<Item = (Step, PaymentView)> {
+        self.payments.unfinished().filter_map(move |payment| {
+            // A debtor's withdrawal fails in spite of a hold, so that it pays the debt.
+            let repays = || payment.call.flow == Flow::Withdrawal && self.owes(payment.call.id.account);
+            let step = payment.next_step(now, || self.check_allowed(now, payment).is_ok() || repays())?;
+            Some((step, payment.view()))
+        })
+    }
+
+    /// The status and the time of the last change of each unfinished payment.
+    pub fn unfinished_payments(&self) -> impl Iterator<Item = (PaymentStatus, Stamp)> {
+        self.payments.unfinished().map(|payment| (payment.status(), payment.updated))
+    }
+}

@@ -1,0 +1,147 @@
+//! The requests and commands of payments, and their state in a snapshot.
+
+use stakehold_actors::{
+    api::payments::PaymentRequest,
+    domain::{
+        cell::Cell,
+        command::{Command, Verdict},
+        format,
+        paging::Paged,
+        payments::{
+            Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
+            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Provider,
+        },
+        records::PaymentKind,
+        types::Minor,
+    },
+};
+use stakehold_raft::{CellId, Cells, Machine, Out};
+
+use crate::{
+    ACCOUNT,
+    lines::{check, variants},
+    reference,
+};
+
+const ID: PaymentId = PaymentId { account: ACCOUNT, random: 1 << 100 | 9 };
+const NUMBER: PaymentNumber = PaymentNumber(1024);
+const AMOUNT: Minor = Minor(5_000);
+
+fn currency() -> Currency {
+    Currency::new("GBP").unwrap()
+}
+
+pub fn begin() -> PaymentCommand {
+    PaymentCommand::Begin(NewPayment {
+        id: ID,
+        flow: Flow::Deposit,
+        amount: AMOUNT,
+        reference: reference("pay-1"),
+        provider: Provider::Stripe,
+        currency: currency(),
+        approve_above: Minor(100_000),
+    })
+}
+
+fn observe() -> PaymentCommand {
+    let disputes = [("dp_1".into(), Dispute { amount: Minor(700), won: true })].into();
+    let seen = Observation {
+        provider: Provider::Stripe,
+        provider_id: "pi_1".into(),
+        flow: Flow::Deposit,
+        amount: AMOUNT,
+        currency: currency(),
+        checkout: Some("checkout".into()),
+        facts: Facts { completed: true, failed: false, returned: false, refunded: Minor(1_000), disputes },
+    };
+    PaymentCommand::Observe(ID, seen)
+}
+
+pub fn request() -> PaymentRequest {
+    PaymentRequest::Begin { account: ACCOUNT, flow: Flow::Withdrawal, amount: AMOUNT, reference: reference("pay-1") }
+}
+
+pub fn view() -> PaymentView {
+    PaymentView {
+        number: NUMBER,
+        id: ID,
+        flow: Flow::Deposit,
+        status: PaymentStatus::Open,
+        amount: AMOUNT,
+        currency: currency(),
+        reference: reference("pay-1"),
+        provider: Provider::Generic,
+        provider_id: Some("pi_1".into()),
+        checkout: Some("checkout".into()),
+        refunded: Minor(1),
+        disputed: Minor(2),
+        created: 1_000,
+        updated: 2_000,
+    }
+}
+
+pub fn page() -> Paged<PaymentView, PaymentKey> {
+    Paged { items: vec![view()], next: Some((1_000, NUMBER)) }
+}
+
+#[test]
+fn payments_keep_their_bytes() {
+    check("payments.txt", include_str!("payments.txt"), |lines| {
+        variants!(lines, PaymentCommand {
+            "begin": PaymentCommand::Begin(_) => begin(),
+            "review": PaymentCommand::Review { .. } =>
+                PaymentCommand::Review { account: ACCOUNT, payment: NUMBER, approves: true },
+            "send": PaymentCommand::Send(_) => PaymentCommand::Send(ID),
+            "observe": PaymentCommand::Observe(..) => observe(),
+            "abandon": PaymentCommand::Abandon(_) => PaymentCommand::Abandon(ID),
+            "missing": PaymentCommand::Missing(_) => PaymentCommand::Missing(ID),
+        });
+        let query = PaymentQuery {
+            account: Some(ACCOUNT),
+            status: Some(PaymentStatus::Paid),
+            before: Some((1, NUMBER)),
+            limit: 5,
+        };
+        variants!(lines, PaymentRequest {
+            "request to begin": PaymentRequest::Begin { .. } => request(),
+            "request to get": PaymentRequest::Get { .. } => PaymentRequest::Get { account: ACCOUNT, payment: NUMBER },
+            "request to list": PaymentRequest::List(_) => PaymentRequest::List(query),
+            "request to review": PaymentRequest::Review { .. } =>
+                PaymentRequest::Review { account: ACCOUNT, payment: NUMBER, approves: false },
+        });
+        {
+            use PaymentKind::*;
+            let kinds = [
+                Deposit,
+                Withdrawal,
+                Refund,
+                Chargeback,
+                ChargebackReversal,
+                PayoutRequest,
+                Payout,
+                PayoutFailure,
+                PayoutReturn,
+            ];
+            lines.value("kinds", &kinds);
+        }
+        {
+            use PaymentStatus::*;
+            lines.value("statuses", &[AwaitingApproval, Requested, Open, Captured, Sending, Paid, Failed, Returned]);
+        }
+        let empty = Cell::new(CellId(0), Cells::new(1).unwrap());
+        let mut cell = empty.clone();
+        let setup = [
+            Command::Raise { format: format::PAYMENTS },
+            Command::CreateAccount { account: ACCOUNT, name: "u".into() },
+        ];
+        for command in setup.into_iter().chain([begin(), observe()].map(|command| Command::Payment(Box::new(command))))
+        {
+            assert!(!matches!(cell.apply(1_000, command, &mut Out::new([].into())), Verdict::Refused(_)));
+        }
+        lines.read("snapshot", &Cell::snapshot(&cell).flatten().collect::<Vec<u8>>(), |bytes| {
+            let read = empty.restore(bytes)?;
+            let is_same = read.payment_by_id(ID) == cell.payment_by_id(ID) && read.balances() == cell.balances();
+            if is_same { Ok(()) } else { Err("has another payment".into()) }
+        });
+    });
+}

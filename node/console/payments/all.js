@@ -1,0 +1,97 @@
+// All accounts' payments, the approval of withdrawals, and reconciliation.
+
+import { get, send, write } from "../core/api.js";
+import { h, patch } from "../core/dom.js";
+import { dateTime, money, plural, word } from "../core/format.js";
+import { may } from "../core/rights.js";
+import { accountLink } from "../staff/deeds.js";
+import { openForm } from "../ui/dialog.js";
+import { button, card, chip, empty, heading, link, notice, toast, toastError } from "../ui/parts.js";
+import { resource } from "../ui/resource.js";
+import { paymentList } from "./list.js";
+
+const FILTERS = ["all", "awaiting_approval", "requested", "open", "sending", "failed"];
+const RECONCILIATION = "/payments/reconciliation";
+const POLL_MS = 5000;
+/** After this time, a withdrawal that the provider has not acknowledged can be rejected. */
+const OVERDUE_MS = 12 * 3600000;
+
+/** @param {Payment} payment @param {"approve" | "reject"} verb @param {() => void} done */
+function openReview({ account, payment, amount, status }, verb, done) {
+  const effect = verb === "approve" ? "The provider then pays it out." : "The money then returns to the wallet.";
+  openForm({
+    title: `${word(verb)} the withdrawal`,
+    action: word(verb),
+    danger: verb === "reject",
+    explained: true,
+    body: [h("p", "", `Account ${account} has asked for ${money(amount)}. ${effect}`),
+      status === "SENDING" && notice("First make sure with the provider that it has not paid.", "warn")],
+    async submit(_, options) {
+      await write("POST", `/accounts/${account}/payments/${payment}/${verb}`, {}, options);
+      toast(verb === "approve" ? "Approved." : "Rejected.");
+      done();
+    },
+  });
+}
+
+/** @param {Payment} payment @param {() => void} done */
+function reviewButtons(payment, done) {
+  const { flow, status, provider_id, updated } = payment;
+  const isOverdue = status === "SENDING" && provider_id == null && Date.now() - updated > OVERDUE_MS;
+  const isUnsent = flow === "WITHDRAWAL" && ["AWAITING_APPROVAL", "REQUESTED"].includes(status);
+  return may("pay") && h("div", "row end",
+    status === "AWAITING_APPROVAL" && button("Approve", () => openReview(payment, "approve", done)),
+    (isUnsent || isOverdue) && button("Reject", () => openReview(payment, "reject", done)));
+}
+
+/** @param {{ reconciliation: PaymentReconciliation | null }} latest */
+function outcome({ reconciliation: run }) {
+  if (!run) return empty("This node has not reconciled since it started. The leader of cell 0 does so every hour.");
+  const differences = run.only_at_provider + run.only_at_exchange + run.mismatched;
+  const compared = `${dateTime(run.started)}: ${plural(run.compared, "record")} compared`;
+  return h("div", "stack pad",
+    run.finished == null ? notice(`${compared} so far.`)
+      : run.error ? notice(`${compared}, and then it stopped. ${run.error}`, "bad")
+        : differences === 0 && notice(`${compared}, and all agree.`, "good"),
+    differences > 0 && notice([
+      `${compared}: ${run.only_at_provider} only at a provider, ${run.only_at_exchange} only here, `,
+      `${run.mismatched} mismatched. `, may("readCases") && link("See the cases", "#/operator/cases"),
+    ], "warn"));
+}
+
+/** @param {AbortSignal} signal */
+function reconciliationCard(signal) {
+  const latest = resource(signal, () => get(RECONCILIATION), outcome, POLL_MS);
+  const start = button("Reconcile", async () => {
+    start.disabled = true;
+    await send("POST", RECONCILIATION, {}).catch(toastError);
+    start.disabled = false;
+    latest.refresh();
+  });
+  return card("Reconciliation", latest.element, may("pay") && start);
+}
+
+/** @type {ConsoleScreen} */
+export function paymentsScreen(root, signal) {
+  let current = new AbortController();
+  const [chips, results] = [h("div", "row pad"), h("div")];
+  /** @param {string} filter */
+  function show(filter) {
+    current.abort();
+    current = new AbortController();
+    patch(chips, FILTERS.map((name) =>
+      chip(name === "open" ? "Unpaid" : word(name), name === filter, () => show(name))));
+    const status = filter === "all" ? "" : filter;
+    const list = paymentList(current.signal, "/payments", { status }, "No such payments.", [
+      ["Account", (row) => accountLink(row.account), "nowrap"],
+      ["Provider", (row) => [word(row.provider), h("small", "muted anywhere", row.provider_id ?? row.id)], "wide"],
+      ["", (row) => reviewButtons(row, () => list.refresh())],
+    ]);
+    results.replaceChildren(list.element);
+  }
+  signal.addEventListener("abort", () => current.abort());
+  show(FILTERS[0]);
+  root.append(heading("Payments", "Deposits and withdrawals through a provider, newest first."));
+  if (may("audit")) root.append(reconciliationCard(signal));
+  root.append(h("section", "card", chips, results));
+}

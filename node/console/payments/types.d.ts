@@ -1,0 +1,32 @@
+// The bodies of payments through a provider.
+
+interface Payment {
+  payment: number;
+  account: number;
+  id: string;
+  flow: "DEPOSIT" | "WITHDRAWAL";
+  status: "AWAITING_APPROVAL" | "REQUESTED" | "OPEN" | "CAPTURED" | "SENDING" | "PAID" | "FAILED" | "RETURNED";
+  amount: number;
+  provider: string;
+  provider_id: string | null;
+  checkout: string | null;
+  refunded: number;
+  disputed: number;
+  created: number;
+  updated: number;
+}
+
+interface PaymentProviders {
+  deposits: string | null;
+  withdrawals: string | null;
+}
+
+interface PaymentReconciliation {
+  started: number;
+  finished: number | null;
+  compared: number;
+  only_at_provider: number;
+  only_at_exchange: number;
+  mismatched: number;
+  error: string | null;
+}

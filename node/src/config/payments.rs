@@ -1,0 +1,91 @@
+//! The `payments.*` settings.
+
+use std::{
+    net::IpAddr,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use reqwest::Url;
+use serde::Deserialize;
+use stakehold_actors::domain::types::Minor;
+
+use super::ConfigError;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Payments {
+    /// Takes the deposits.
+    pub stripe: Endpoint,
+    /// Pays the withdrawals, and takes the deposits unless Stripe does.
+    pub generic: Endpoint,
+    pub approve_above: Minor,
+    /// For one request to a provider.
+    pub timeout: Duration,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Endpoint {
+    /// Without a slash at its end. `None` turns the provider off.
+    pub url: Option<String>,
+    pub secrets_file: PathBuf,
+}
+
+#[derive(Deserialize)]
+pub(super) struct RawPayments {
+    stripe_url: String,
+    stripe_secrets_file: String,
+    generic_url: String,
+    generic_secrets_file: String,
+    approve_above: Minor,
+    timeout_ms: u64,
+}
+
+impl RawPayments {
+    pub fn check(&self, base: &Path) -> Result<Payments, ConfigError> {
+        let endpoint = |key, url: &str, file: &str| {
+            let url = Some(url.trim()).filter(|url| !url.is_empty()).map(|url| base_url(key, url));
+            url.transpose().map(|url| Endpoint { url, secrets_file: base.join(file) })
+        };
+        Ok(Payments {
+            stripe: endpoint("payments.stripe_url", &self.stripe_url, &self.stripe_secrets_file)?,
+            generic: endpoint("payments.generic_url", &self.generic_url, &self.generic_secrets_file)?,
+            approve_above: self.approve_above,
+            timeout: Duration::from_millis(self.timeout_ms),
+        })
+    }
+}
+
+/// A provider's answers create money, so plain HTTP is allowed only on loopback.
+fn base_url(key: &str, text: &str) -> Result<String, ConfigError> {
+    let wrong = |value: &str, expected: &str| ConfigError::Conflict {
+        key: key.into(),
+        value: value.into(),
+        expected: expected.into(),
+    };
+    if text.contains(['@', '?', '#']) {
+        return Err(wrong("not shown", "free of credentials and queries; put the API key in the secrets file"));
+    }
+    let is_loopback = |host: &str| {
+        host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+    };
+    let is_safe =
+        |url: &Url| url.scheme() == "https" || url.scheme() == "http" && url.host_str().is_some_and(is_loopback);
+    let url =
+        Url::parse(text).ok().filter(is_safe).ok_or_else(|| wrong(text, "an HTTPS URL, or an HTTP URL on loopback"))?;
+    Ok(url.as_str().trim_end_matches('/').into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_provider_needs_tls_unless_it_is_on_loopback() {
+        for url in ["https://pay.example/api", "http://127.0.0.1:1", "http://[::1]:1", "http://localhost:1"] {
+            assert_eq!(base_url("key", &format!("{url}/")).unwrap(), url);
+        }
+        for url in ["http://pay.example", "http://127.0.0.1.example", "pay.example", "https://key:hidden@pay.example"] {
+            assert!(!base_url("key", url).unwrap_err().to_string().contains("hidden"));
+        }
+    }
+}

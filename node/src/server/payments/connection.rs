@@ -1,0 +1,168 @@
+//! A provider's secrets, and the HTTP client that calls it.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use reqwest::{
+    Method, RequestBuilder, StatusCode, Url,
+    header::{AUTHORIZATION, HeaderMap, HeaderValue},
+};
+use serde::de::DeserializeOwned;
+use stakehold_actors::domain::payments::Provider;
+
+use super::Error;
+use crate::{config::payments::Endpoint, identity::pki, protocol::payments::signature::WebhookKey, sys::files};
+
+const RESPONSE_BYTES_MAX: usize = 8 << 20;
+/// The present secret, and the one before or after it during a rotation.
+const WEBHOOK_SECRETS_MAX: usize = 2;
+
+/// The statuses by which a provider rejects a request's content.
+pub(super) const REJECTED: &[StatusCode] =
+    &[StatusCode::BAD_REQUEST, StatusCode::PAYMENT_REQUIRED, StatusCode::UNPROCESSABLE_ENTITY];
+pub(super) const NOT_FOUND: &[StatusCode] = &[StatusCode::NOT_FOUND];
+
+pub(super) struct Connection {
+    pub provider: Provider,
+    pub webhook_keys: Vec<WebhookKey>,
+    url: Url,
+    client: reqwest::Client,
+    failures: AtomicU64,
+}
+
+impl Connection {
+    /// `None` if the provider is off.
+    pub fn open(provider: Provider, endpoint: &Endpoint, timeout: Duration) -> Result<Option<Self>, String> {
+        let Some(url) = &endpoint.url else { return Ok(None) };
+        let (path, name) = (endpoint.secrets_file.display(), provider.name());
+        let wrong = |why: String| format!("{path}, which `payments.{name}_secrets_file` names, {why}.");
+        let text = files::read(&endpoint.secrets_file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
+        let text = text.ok_or_else(|| wrong("does not exist".into()))?;
+        let (authorization, webhook_keys) = parse_secrets(provider, &String::from_utf8_lossy(&text)).map_err(wrong)?;
+        let unusable = |error: anyhow::Error| format!("`payments.{name}_url` cannot be used: {error:#}.");
+        let url = Url::parse(url).map_err(|error| unusable(error.into()))?;
+        // The HTTP client takes the process's default, which may be set already.
+        let _ = Arc::unwrap_or_clone(pki::provider()).install_default();
+        let mut client = reqwest::Client::builder()
+            .default_headers(HeaderMap::from_iter([(AUTHORIZATION, authorization)]))
+            .timeout(timeout)
+            .redirect(reqwest::redirect::Policy::none())
+            .no_proxy();
+        if url.scheme() == "http" {
+            // The container image has no root certificates, and loading them would fail.
+            client = client.tls_certs_only([]);
+        }
+        let client = client.build().map_err(|error| unusable(error.into()))?;
+        Ok(Some(Self { provider, webhook_keys, url, client, failures: AtomicU64::new(0) }))
+    }
+
+    pub fn request(&self, method: Method, path: &[&str], query: &[(&str, &str)]) -> RequestBuilder {
+        let mut url = self.url.clone();
+        url.path_segments_mut().expect("an HTTP URL has a path").pop_if_empty().extend(path);
+        if !query.is_empty() {
+            url.query_pairs_mut().extend_pairs(query);
+        }
+        self.client.request(method, url)
+    }
+
+    /// The pairs as the body of an HTML form.
+    pub fn form(&self, pairs: &[(&str, &str)]) -> String {
+        let mut url = self.url.clone();
+        url.query_pairs_mut().extend_pairs(pairs);
+        url.query().unwrap_or_default().into()
+    }
+
+    /// The JSON of a successful response, or `None` for one of the `expected` statuses. Errors quote neither the URL
+    /// nor the response, which can hold secrets.
+    pub async fn send<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+        expected: &[StatusCode],
+    ) -> Result<Option<T>, Error> {
+        let failed = |error: reqwest::Error| {
+            self.error(if error.is_timeout() { "does not answer in time" } else { "cannot be reached" })
+        };
+        let mut response = request.send().await.map_err(failed)?;
+        match response.status() {
+            status if expected.contains(&status) => return Ok(None),
+            status if !status.is_success() => {
+                return Err(self.error(format!("answers with status {}", status.as_u16())));
+            }
+            _ => {}
+        }
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+            body.extend(chunk);
+            if body.len() > RESPONSE_BYTES_MAX {
+                return Err(self.error("sends a response of more than 8 MiB"));
+            }
+        }
+        serde_json::from_slice(&body).map(Some).map_err(|_| self.error("sends a response that does not fit its API"))
+    }
+
+    /// As [`send`](Self::send), where only success is expected.
+    pub async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<T, Error> {
+        Ok(self.send(self.request(Method::GET, path, query), &[]).await?.expect("no other status is expected"))
+    }
+
+    /// Counts a failure. `predicate` says what the provider does.
+    pub fn error(&self, predicate: impl Into<String>) -> Error {
+        self.failures.fetch_add(1, Relaxed);
+        Error::Provider(self.provider, predicate.into())
+    }
+
+    pub fn failures(&self) -> u64 {
+        self.failures.load(Relaxed)
+    }
+}
+
+/// Reads lines of `api_key = …` and `webhook_secret = …`. The error is a predicate for the file, and quotes nothing.
+fn parse_secrets(provider: Provider, text: &str) -> Result<(HeaderValue, Vec<WebhookKey>), String> {
+    let (mut api_keys, mut webhook_keys) = (Vec::new(), Vec::new());
+    let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim));
+    for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
+        let (name, value) = line.split_once('=').unwrap_or_default();
+        match (name.trim(), value.trim().trim_matches(['"', '\''])) {
+            ("api_key", key) if !key.is_empty() => api_keys.push(key),
+            ("webhook_secret", secret) => webhook_keys.push(
+                WebhookKey::new(provider, secret).map_err(|why| format!("has a secret in line {number} that {why}"))?,
+            ),
+            _ => return Err(format!("has neither `api_key = …` nor `webhook_secret = …` in line {number}")),
+        }
+    }
+    let (&[api_key], 1..=WEBHOOK_SECRETS_MAX) = (&api_keys[..], webhook_keys.len()) else {
+        return Err("must have one `api_key`, and one or two `webhook_secret` lines".into());
+    };
+    let mut authorization =
+        HeaderValue::from_str(&format!("Bearer {api_key}")).map_err(|_| "has an `api_key` with control characters")?;
+    authorization.set_sensitive(true);
+    Ok((authorization, webhook_keys))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secrets_file_needs_a_key_and_a_secret_and_errors_quote_neither() {
+        let secret = "webhook_secret = whsec_aGlkZGVuaGlkZGVuaGlkZGVuaGlkZGVu\n";
+        let (_, keys) =
+            parse_secrets(Provider::Generic, &format!("# new\napi_key=\"hidden\"\r\n{secret}{secret}")).unwrap();
+        assert_eq!(keys.len(), 2);
+        for (text, says) in [
+            (secret.to_owned(), "one `api_key`"),
+            (format!("api_key = hidden\n{secret}{secret}{secret}"), "one or two"),
+            ("api_key = hidden\nwebhook_secret = whsec_hidden!".into(), "line 2 that is not"),
+            ("api_key = hidden\nwebhook_secret = whsec_aGlkZGVu".into(), "shorter than 16"),
+            ("hidden".into(), "in line 1"),
+        ] {
+            let error = parse_secrets(Provider::Generic, &text).unwrap_err();
+            assert!(error.contains(says) && !error.contains("hidden"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! The adapter for Stripe. A deposit is a PaymentIntent, and its latest charge has the refunds and disputes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use reqwest::{Method, header::CONTENT_TYPE};
+use serde::{
+    Deserialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
+use serde_json::Value;
+use stakehold_actors::domain::{
+    payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
+    types::Minor,
+};
+
+use super::{
+    Error,
+    adapter::{Adapter, Answer, Listed, Seen},
+    connection::{Connection, NOT_FOUND, REJECTED},
+};
+
+/// The key of a PaymentIntent's metadata that holds the exchange's id.
+const METADATA_KEY: &str = "stakehold_payment";
+/// The list has two parts: new PaymentIntents, and then the events that changed older ones. This marks a cursor of the
+/// second.
+const EVENTS: &str = "events:";
+
+pub(super) struct Stripe(pub Connection);
+
+#[derive(Deserialize)]
+struct Intent {
+    id: String,
+    created: u64,
+    status: String,
+    amount: Minor,
+    amount_received: Option<Minor>,
+    currency: String,
+    client_secret: Option<String>,
+    #[serde(default)]
+    metadata: BTreeMap<String, Value>,
+    latest_charge: Option<Charge>,
+}
+
+#[derive(Deserialize)]
+struct Charge {
+    amount_refunded: Minor,
+    #[serde(default)]
+    disputed: bool,
+}
+
+#[derive(Deserialize)]
+struct Dispute {
+    id: String,
+    amount: Minor,
+    status: String,
+}
+
+#[derive(Deserialize)]
+struct Event {
+    id: String,
+    #[serde(default)]
+    created: u64,
+    #[serde(default, rename = "type")]
+    kind: String,
+    #[serde(default)]
+    data: Value,
+}
+
+/// Newest first.
+#[derive(Deserialize)]
+struct List<T> {
+    data: Vec<T>,
+    has_more: bool,
+}
+
+impl Event {
+    /// The PaymentIntent that the event's object is, or belongs to.
+    fn intent(&self) -> Option<&str> {
+        let object = &self.data["object"];
+        object[if object["object"] == "payment_intent" { "id" } else { "payment_intent" }].as_str()
+    }
+}
+
+impl Stripe {
+    async fn seen(&self, intent: Intent) -> Result<Seen, Error> {
+        let is_captured = intent.status == "succeeded";
+        let mut facts = Facts { completed: is_captured, failed: intent.status == "canceled", ..Facts::default() };
+        if let Some(charge) = intent.latest_charge.filter(|_| is_captured) {
+            facts.refunded = charge.amount_refunded;
+            if charge.disputed {
+                let query = [("payment_intent", intent.id.as_str()), ("limit", "100")];
+                let disputes: List<Dispute> = self.0.get(&["v1", "disputes"], &query).await?;
+                // An inquiry takes no money, unless it becomes a dispute.
+                let real = disputes.data.into_iter().filter(|dispute| !dispute.status.starts_with("warning_"));
+                for Dispute { id, amount, status } in real {
+                    facts
+                        .disputes
+                        .insert(id, payments::Dispute { amount, won: matches!(&*status, "won" | "prevented") });
+                }
+            }
+        }
+        let observation = Observation {
+            provider: Provider::Stripe,
+            provider_id: intent.id,
+            flow: Flow::Deposit,
+            amount: intent.amount_received.filter(|_| is_captured).unwrap_or(intent.amount),
+            currency: Currency::new(&intent.currency).ok_or_else(|| self.0.error("sends an unknown currency"))?,
+            checkout: intent.client_secret,
+            facts,
+        };
+        observation.validate().map_err(|why| self.0.error(format!("sends a record in which {why}")))?;
+        Ok(Seen { id: intent.metadata.get(METADATA_KEY).and_then(|id| id.as_str()?.parse().ok()), observation })
+    }
+
+    async fn seen_if(&self, intent: Option<Intent>) -> Result<Option<Seen>, Error> {
+        let Some(intent) = intent else { return Ok(None) };
+        self.seen(intent).await.map(Some)
+    }
+
+    /// The items of one page that are not older than `since_s`, and the id after which more of them follow.
+    async fn page<T: DeserializeOwned>(
+        &self,
+        (resource, expand): (&str, Option<&str>),
+        since_s: u64,
+        after: Option<&str>,
+        place: fn(&T) -> (u64, &String),
+    ) -> Result<(Vec<T>, Option<String>), Error> {
+        let query = [("limit", Some("100")), ("starting_after", after), ("expand[]", expand)];
+        let query = Vec::from_iter(query.into_iter().filter_map(|(name, value)| Some((name, value?))));
+        let List::<T> { mut data, has_more } = self.0.get(&["v1", resource], &query).await?;
+        let last = data.last().map(place).filter(|(created, _)| has_more && *created >= since_s);
+        let next = last.map(|(_, id)| id.clone());
+        data.retain(|item| place(item).0 >= since_s);
+        Ok((data, next))
+    }
+
+    async fn new_intents(&self, since_s: u64, after: Option<&str>) -> Result<Listed, Error> {
+        let resource = ("payment_intents", Some("data.latest_charge"));
+        let (intents, next) =
+            self.page(resource, since_s, after, |intent: &Intent| (intent.created, &intent.id)).await?;
+        let mut records = Vec::new();
+        for intent in intents {
+            records.push(self.seen(intent).await);
+        }
+        Ok(Listed { records, next: next.or(Some(EVENTS.into())) })
+    }
+
+    async fn reversed_intents(&self, since_s: u64, after: Option<&str>) -> Result<Listed, Error> {
+        let (events, next) =
+            self.page(("events", None), since_s, after, |event: &Event| (event.created, &event.id)).await?;
+        let reversals = events.iter().filter(|event| event.kind.contains("refund") || event.kind.contains("dispute"));
+        let intents: BTreeSet<&str> = reversals.filter_map(Event::intent).filter(|id| is_plain_id(id)).collect();
+        let mut records = Vec::new();
+        for intent in intents {
+            records.extend(self.fetch(intent).await.transpose());
+        }
+        Ok(Listed { records, next: next.map(|id| format!("{EVENTS}{id}")) })
+    }
+}
+
+impl Adapter for Stripe {
+    fn connection(&self) -> &Connection {
+        &self.0
+    }
+
+    fn key(&self, payment: &PaymentView) -> Option<String> {
+        payment.provider_id.clone()
+    }
+
+    fn hint(&self, body: &[u8]) -> serde_json::Result<Option<String>> {
+        serde_json::from_slice(body).map(|event: Event| event.intent().map(String::from))
+    }
+
+    fn create<'a>(&'a self, payment: &'a PaymentView) -> Answer<'a, Option<Seen>> {
+        let id = payment.id.to_string();
+        let body = self.0.form(&[
+            ("amount", &payment.amount.0.to_string()),
+            ("currency", &payment.currency.to_string().to_lowercase()),
+            (&format!("metadata[{METADATA_KEY}]"), &id),
+        ]);
+        let request = self.0.request(Method::POST, &["v1", "payment_intents"], &[]).header("idempotency-key", id);
+        let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(body);
+        Box::pin(async move { self.seen_if(self.0.send(request, REJECTED).await?).await })
+    }
+
+    fn fetch<'a>(&'a self, key: &'a str) -> Answer<'a, Option<Seen>> {
+        let request = self.0.request(Method::GET, &["v1", "payment_intents", key], &[("expand[]", "latest_charge")]);
+        Box::pin(async move { self.seen_if(self.0.send(request, NOT_FOUND).await?).await })
+    }
+
+    fn cancel<'a>(&'a self, key: &'a str) -> Answer<'a, ()> {
+        let request = self.0.request(Method::POST, &["v1", "payment_intents", key, "cancel"], &[]);
+        Box::pin(async move { self.0.send::<IgnoredAny>(request, REJECTED).await.map(drop) })
+    }
+
+    fn list<'a>(&'a self, since_ms: u64, cursor: Option<&'a str>) -> Answer<'a, Listed> {
+        match cursor.and_then(|cursor| cursor.strip_prefix(EVENTS)) {
+            Some(after) => Box::pin(self.reversed_intents(since_ms / 1_000, Some(after).filter(|id| !id.is_empty()))),
+            None => Box::pin(self.new_intents(since_ms / 1_000, cursor)),
+        }
+    }
+}

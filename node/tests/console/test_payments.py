@@ -1,0 +1,40 @@
+"""Deposits and withdrawals through the fake provider of `dev`."""
+
+from playwright.sync_api import expect
+
+from exchange import Account
+from screens import act, button, rows, tabs
+
+
+def test_a_new_customer_deposits_and_withdraws_and_the_operator_approves_and_reconciles(dev, visit, inspect):
+    created = dev.post("/accounts", name="Newcomer")
+    page = visit(dev, "/account", Account(created["account"], created["token"]))
+    # The instant withdrawal is closed to customers, so the button leads to the provider's.
+    button(page, "Withdraw").click()
+    act(page, "Deposit", "Deposit", {"Amount": "2000"})
+    with page.expect_popup() as opened:
+        page.get_by_role("link", name="Pay 2,000.00").click()
+    button(opened.value, "Pay").click()
+    expect(opened.value.get_by_role("status")).to_contain_text("Paid.")
+    page.bring_to_front()
+    expect(page.locator("#balance")).to_have_text("2,000.00")
+    act(page, "Withdraw", "Withdraw", {"Amount": "100"})
+    expect(rows(page, "Payments")).to_contain_text(["Paid", "Captured"])
+    act(page, "Withdraw", "Withdraw", {"Amount": "1500"})
+    expect(rows(page, "Payments").first).to_contain_text("Awaiting approval")
+    expect(page.locator("#balance")).to_have_text("400.00")
+
+    operator = visit(dev, "/operator/payments")
+    button(operator, "Reconcile").click()
+    expect(operator.get_by_text("2 records compared, and all agree.")).to_be_visible()
+    inspect(operator, "operator-payments")
+    act(operator, "Approve", "Approve")
+    expect(rows(page, "Payments")).to_contain_text(["Paid", "Paid", "Captured"])
+
+    button(opened.value, "Charge back").click()
+    expect(rows(page, "Payments").last).to_contain_text("2,000.00 charged back")
+    tabs(page).filter(has_text="Account").click()
+    expect(rows(page, "Statement").first).to_contain_text("Reversal")
+    tabs(page).filter(has_text="Payments").click()
+    inspect(page, "payments")
+    assert dev.get(f"/accounts/{created['account']}")["owed"] == 160_000

@@ -1,0 +1,163 @@
+"""The Stripe adapter against localstripe, and both webhook routes against the official signers. All is on loopback."""
+
+import base64
+import json
+import socket
+import subprocess
+import sys
+import time
+from datetime import UTC, datetime
+from pathlib import Path
+
+import httpx
+import pytest
+import standardwebhooks
+import stripe
+
+from betfair import eventually
+
+API_KEY = "sk_test_loopback"
+SECRETS = [f"whsec_{base64.b64encode(word * 6).decode()}" for word in (b"old!", b"new!")]
+WRONG_SECRET = f"whsec_{base64.b64encode(b'bad!' * 6).decode()}"
+
+
+@pytest.fixture(scope="module")
+def provider():
+    """The URL of localstripe, to which every address of the `stripe` library then points."""
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    url = f"http://127.0.0.1:{port}"
+    command = [sys.executable, Path(__file__).with_name("local_stripe.py"), str(port)]
+    with pytest.MonkeyPatch.context() as patch, subprocess.Popen(command, env={}) as process:
+        patch.setenv("no_proxy", "127.0.0.1")
+        patch.setattr(stripe, "api_key", API_KEY)
+        for name in [name for name in vars(stripe) if name.endswith("api_base")]:
+            patch.setattr(stripe, name, url)
+
+        def check_listening():
+            with socket.socket() as client:
+                assert client.connect_ex(("127.0.0.1", port)) == 0
+
+        try:
+            eventually(check_listening)
+            yield url
+        finally:
+            process.kill()
+
+
+@pytest.fixture(scope="module")
+def node(serve_cluster, provider, tmp_path_factory):
+    """Its generic provider is localstripe too, which knows no such payment: that is enough for signatures."""
+    secrets = tmp_path_factory.mktemp("secrets") / "provider.secrets"
+    secrets.write_text(f"api_key = {API_KEY}\n" + "".join(f"webhook_secret = {secret}\n" for secret in SECRETS))
+    flags = []
+    for name in ("stripe", "generic"):
+        flags += [f"--payments-{name}-url", provider, f"--payments-{name}-secrets-file", secrets]
+    with serve_cluster([flags]) as cluster:
+        hook = {"url": f"{cluster.urls[0]}/v1/payments/webhooks/stripe", "secret": SECRETS[1]}
+        httpx.post(f"{provider}/_config/webhooks/exchange", json=hook).raise_for_status()
+
+        # After the first hourly reconciliation, only the tests reveal a change of a captured deposit.
+        def check_reconciled():
+            assert (cluster.get("/v1/payments/reconciliation")["reconciliation"] or {}).get("finished")
+
+        eventually(check_reconciled)
+        yield cluster
+
+
+class Deposit:
+    """50.00 that a new account has begun to deposit."""
+
+    def __init__(self, node):
+        self.node, self.account = node, f"/v1/accounts/{next(node.ids)}"
+        node.post("/v1/accounts", account=int(self.account.rpartition("/")[2]), name="Payer")
+        eventually(self.begin)
+
+    def begin(self):
+        self.payment = self.node.post(f"{self.account}/payments/deposits", amount=5000, reference="in")
+        self.intent = self.payment["provider_id"]
+        assert self.payment["status"] == "OPEN"
+
+    def pay(self):
+        card = {"number": "4242424242424242", "exp_month": 12, "exp_year": 2099, "cvc": "123"}
+        stripe.PaymentIntent.modify(self.intent, payment_method=stripe.PaymentMethod.create(type="card", card=card).id)
+        stripe.PaymentIntent.confirm(self.intent)
+
+        def check_captured():
+            assert self.available() == 5000
+
+        eventually(check_captured)
+
+    def available(self):
+        return self.node.get(self.account)["available"]
+
+    def event(self, kind):
+        return json.dumps({"id": "evt_1", "data": {"object": {"object": kind, "payment_intent": self.intent}}})
+
+
+def stripe_headers(body, secret, at):
+    return {"Stripe-Signature": f"t={at},v1={stripe.WebhookSignature._compute_signature(f'{at}.{body}', secret)}"}
+
+
+def standard_headers(body, secret, at):
+    signature = standardwebhooks.Webhook(secret).sign("msg_1", datetime.fromtimestamp(at, UTC), body)
+    return {"webhook-id": "msg_1", "webhook-timestamp": str(at), "webhook-signature": signature}
+
+
+def send(node, name, body, secret=SECRETS[0], age_s=0, sent=None):
+    headers = {"stripe": stripe_headers, "generic": standard_headers}[name](body, secret, int(time.time()) - age_s)
+    return httpx.post(f"{node.urls[0]}/v1/payments/webhooks/{name}", content=sent or body, headers=headers).status_code
+
+
+def assert_forgeries_are_refused(node, name, body):
+    for forgery in ({"secret": WRONG_SECRET}, {"age_s": 301}, {"sent": body.replace(":", ": ", 1)}):
+        assert send(node, name, body, **forgery) == 401, forgery
+
+
+def test_a_deposit_and_its_refunds(node):
+    deposit = Deposit(node)
+    intent = stripe.PaymentIntent.retrieve(deposit.intent)
+    assert (intent.amount, intent.currency, intent.client_secret) == (5000, "gbp", deposit.payment["checkout"])
+    deposit.pay()
+
+    def check_own_webhook():
+        assert "stakehold_payment_webhooks_accepted_total 1\n" in node.http.get("/metrics").text
+
+    eventually(check_own_webhook)
+    stripe.Refund.create(payment_intent=deposit.intent, amount=1000)
+    assert_forgeries_are_refused(node, "stripe", deposit.event("charge"))
+    assert deposit.available() == 5000
+    for secret in SECRETS:
+        assert (send(node, "stripe", deposit.event("charge"), secret), deposit.available()) == (200, 4000)
+
+    stripe.Refund.create(payment_intent=deposit.intent, amount=500)
+    report = node.post("/v1/payments/reconciliation")
+    assert (report["compared"], report["mismatched"], deposit.available()) == (1, 0, 3500)
+    assert not any(secret in node.log(0) for secret in [API_KEY, *SECRETS, intent.client_secret])
+
+
+def test_an_inquiry_takes_nothing_and_a_dispute_takes_its_amount_until_it_is_won(node, provider):
+    deposit = Deposit(node)
+    deposit.pay()
+    for status, available in [("warning_needs_response", 5000), ("needs_response", 1000), ("won", 5000)]:
+        dispute = {"id": "dp_1", "payment_intent": deposit.intent, "amount": 4000, "status": status}
+        httpx.post(f"{provider}/_config/disputes", json=dispute).raise_for_status()
+        assert (send(node, "stripe", deposit.event("dispute")), deposit.available()) == (200, available)
+    assert [case["rule"] for case in node.get("/v1/cases")["cases"]] == ["chargeback"]
+
+
+def test_a_time_out_cancels_the_payment_intent(node):
+    deposit = Deposit(node)
+    node.post(f"{deposit.account}/time-out", hours=24)
+
+    def check_failed():
+        assert node.get(f"{deposit.account}/payments/{deposit.payment['payment']}")["status"] == "FAILED"
+
+    eventually(check_failed)
+    assert stripe.PaymentIntent.retrieve(deposit.intent).status == "canceled"
+
+
+def test_the_standard_webhooks_signer_is_accepted(node):
+    body = json.dumps({"type": "payment.updated", "data": {"reference": "unknown", "note": "é"}}, ensure_ascii=False)
+    assert [send(node, "generic", body, secret) for secret in SECRETS] == [200, 200]
+    assert_forgeries_are_refused(node, "generic", body)
