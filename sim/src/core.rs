@@ -150,7 +150,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }
-    let has_payments = run.has_products && watch == Watch::All;
+    let has_payments = run.has_products;
     let mut episode = run.run(seed, steps)?;
     // A separate world, so that the first stays as the museum knows it.
     if has_payments {

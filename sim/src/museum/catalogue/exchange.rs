@@ -261,4 +261,16 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Stake and loss limits do not count the money that is still in markets." },
     Exhibit { name: "bar.only_in_the_wallet", layer: "protection", level: Core, oracle: "Reference", also: &[], needs: &[],
         what: "An excluded account can still place orders that need no new money." },
+
+    // -- tickets and payments --
+    Exhibit { name: "ticket.no_release", layer: "sportsbook", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "The risk of a refused or decided ticket stays reserved in its legs' markets." },
+    Exhibit { name: "ticket.outcome_lost_while_waiting", layer: "sportsbook", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A cell ignores a market's outcome while none of its tickets on that market is accepted yet." },
+    Exhibit { name: "ticket.correction_paid_whole", layer: "sportsbook", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A correction that raises a ticket's return pays all of it again." },
+    Exhibit { name: "ticket.earlier_removal_deducted", layer: "sportsbook", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "Rule 4 also deducts for runners that were removed before the leg was reserved." },
+    Exhibit { name: "payout.repeated_too_late", layer: "payments", level: Core, oracle: "Payments", also: &[], needs: &[],
+        what: "A payout is repeated after the provider may have forgotten its idempotency key." },
 ];
