@@ -41,7 +41,7 @@ impl Cell {
             (PaymentKind::Chargeback, LineKind::Reversal, -charged_back.or_zero()),
         ];
         for (kind, line, change) in changes.into_iter().filter(|(.., change)| *change != Minor::ZERO) {
-            self.change_wallet(ctx, call, Account::Provider(call.provider), line, change);
+            self.post_to_wallet(ctx, call, Account::Provider(call.provider), line, change);
             self.record_payment(now, call, kind, change.max(-change));
         }
         if captured.is_positive() {
@@ -67,7 +67,7 @@ impl Cell {
         let (payout, provider) = (Account::Payout(call.id.account), Account::Provider(call.provider));
         let kind = match (before, payment.holder()) {
             (Holder::Wallet, Holder::Payout) => {
-                self.change_wallet(ctx, call, payout, LineKind::Withdraw, -amount);
+                self.post_to_wallet(ctx, call, payout, LineKind::Withdraw, -amount);
                 PaymentKind::PayoutRequest
             }
             (Holder::Payout, Holder::Provider) => {
@@ -77,15 +77,15 @@ impl Cell {
                 PaymentKind::Payout
             }
             (Holder::Payout, Holder::Wallet) => {
-                self.change_wallet(ctx, call, payout, LineKind::Repayment, amount);
+                self.post_to_wallet(ctx, call, payout, LineKind::Repayment, amount);
                 PaymentKind::PayoutFailure
             }
             (Holder::Provider, Holder::Wallet) => {
-                self.change_wallet(ctx, call, provider, LineKind::Repayment, amount);
+                self.post_to_wallet(ctx, call, provider, LineKind::Repayment, amount);
                 PaymentKind::PayoutReturn
             }
             (Holder::Wallet, Holder::Provider) => {
-                self.change_wallet(ctx, call, provider, LineKind::Reversal, -amount);
+                self.post_to_wallet(ctx, call, provider, LineKind::Reversal, -amount);
                 self.open_payment_case(now, Rule::Chargeback, payment, "The provider paid it after it had failed.");
                 PaymentKind::Payout
             }
@@ -100,7 +100,7 @@ impl Cell {
     }
 
     /// Credits the wallet from `other`, or collects a negative `change` into it.
-    fn change_wallet(
+    fn post_to_wallet(
         &mut self,
         ctx: &mut ApplyContext<'_>,
         call: &NewPayment,

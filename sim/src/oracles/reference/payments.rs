@@ -95,7 +95,7 @@ impl Cell {
         let at = at.ok_or(Refusal::UnknownPayment)?;
         let before = self.payments[at].clone();
         let after = self.changed(before.clone(), command)?;
-        self.move_money(&before, &after)?;
+        self.move_payment(&before, &after)?;
         self.payments[at] = after;
         Ok(Verdict::Done)
     }
@@ -205,7 +205,7 @@ impl Cell {
         Ok(payment)
     }
 
-    fn move_money(&mut self, before: &Payment, after: &Payment) -> Result<(), Refusal> {
+    fn move_payment(&mut self, before: &Payment, after: &Payment) -> Result<(), Refusal> {
         let (now, account) = (self.stamp, after.call.id.account);
         let [captured, refunded, charged_back] = [0, 1, 2].map(|sum| after.deposited()[sum] - before.deposited()[sum]);
         let withdrawn = after.withdrawn() - before.withdrawn();
