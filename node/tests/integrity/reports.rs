@@ -99,8 +99,8 @@ async fn totals_equal_the_audit_and_text_stays_text() {
         serde_json::from_slice::<Value>(&scan.stdout).unwrap()["events"].as_u64() > Some(wagers.lines().count() as u64)
     );
 
-    let idle = "entry,time,count,market,commission,rounding,cross,revenue\r\nno activity,,0,,,,,\r\n\
-                from,2020-01-01T00:00:00.000Z,,,,,,\r\nto,2020-01-02T00:00:00.000Z,,,,,,\r\n";
+    let idle = "entry,time,count,market,commission,rounding,cross,sportsbook,revenue\r\nno activity,,0,,,,,,\r\n\
+                from,2020-01-01T00:00:00.000Z,,,,,,,\r\nto,2020-01-02T00:00:00.000Z,,,,,,,\r\n";
     assert_eq!(report(&auditor, &["revenue", "--from", "2020-01-01", "--to", "2020-01-02"]), idle);
     assert!(report(&auditor, &["wagers", "--from", "2999-01-01"]).contains("no activity"));
     let refused = run(&exchange.customer(9, 1).await, &["wagers"]);
