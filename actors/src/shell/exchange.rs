@@ -70,7 +70,8 @@ pub struct Exchange {
     journals: Journals,
     status: Status,
     stats: Stats,
-    has_provider: bool,
+    /// Whether customers may use [`Request::Withdraw`].
+    instant_withdrawals: bool,
     tracer: OnceLock<Arc<dyn Tracer>>,
 }
 
@@ -81,7 +82,7 @@ impl Exchange {
         let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
         let (replicas, leaders) = (LocalCells::default(), Arc::new(Leaders::new(router.clone(), &limits)));
         let feeds = Arc::new(Feeds::new(router.clone()));
-        let has_provider = limits.payments.is_some();
+        let instant_withdrawals = limits.payments.is_none_or(|terms| terms.instant_withdrawals);
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -100,7 +101,7 @@ impl Exchange {
             feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
-            has_provider,
+            instant_withdrawals,
             tracer: OnceLock::new(),
             status: Status::new(router.clone(), replicas.clone()),
             router,
@@ -159,7 +160,7 @@ impl Exchange {
     async fn dispatch(&self, call: &Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         // An instant withdrawal pays nobody, so a customer must go through the provider.
-        if self.has_provider
+        if !self.instant_withdrawals
             && matches!((call.principal, &call.request), (Principal::Account(_), Request::Withdraw { .. }))
         {
             return Err(ApiError::Forbidden);

@@ -19,9 +19,9 @@ export function accountScreen(root, signal) {
   }, resultsTable);
   for (const list of [lines, results]) on(signal, ["connected", "post"], list.refresh);
   watch(signal, () => patch(figures, balances(account())));
-  /** With a payment provider, the instant withdrawal is the operator's only. */
+  /** A provider that pays withdrawals replaces the instant one. */
   async function withdraw() {
-    if ((await get("/payments/providers")).deposits) location.hash = "#/payments";
+    if ((await get("/payments/providers")).withdrawals) location.hash = "#/payments";
     else openTransfer("withdraw", account(), lines.refresh);
   }
   root.append(

@@ -299,6 +299,12 @@ pub const KEYS: &[Key] = &[
         "Minor units that an account may withdraw through a provider in 24 hours without approval",
     ),
     key(
+        "payments.instant_withdrawals",
+        Kind::Boolean,
+        "false",
+        "Let customers keep the instant withdrawal, which no provider pays, when a provider is configured",
+    ),
+    key(
         "payments.timeout_ms",
         Kind::Integer { min: 100, max: 60_000 },
         "10000",

@@ -19,6 +19,7 @@ pub struct Payments {
     /// Pays the withdrawals, and takes the deposits unless Stripe does.
     pub generic: Endpoint,
     pub approve_above: Minor,
+    pub instant_withdrawals: bool,
     /// For one request to a provider.
     pub timeout: Duration,
 }
@@ -37,6 +38,7 @@ pub(super) struct RawPayments {
     generic_url: String,
     generic_secrets_file: String,
     approve_above: Minor,
+    instant_withdrawals: bool,
     timeout_ms: u64,
 }
 
@@ -50,6 +52,7 @@ impl RawPayments {
             stripe: endpoint("payments.stripe_url", &self.stripe_url, &self.stripe_secrets_file)?,
             generic: endpoint("payments.generic_url", &self.generic_url, &self.generic_secrets_file)?,
             approve_above: self.approve_above,
+            instant_withdrawals: self.instant_withdrawals,
             timeout: Duration::from_millis(self.timeout_ms),
         })
     }

@@ -9,7 +9,7 @@ from screens import act, button, rows, tabs
 def test_a_new_customer_deposits_and_withdraws_and_the_operator_approves_and_reconciles(dev, visit, inspect):
     created = dev.post("/accounts", name="Newcomer")
     page = visit(dev, "/account", Account(created["account"], created["token"]))
-    # The instant withdrawal is closed to customers, so the button leads to the provider's.
+    # The button leads to the provider's withdrawal.
     button(page, "Withdraw").click()
     act(page, "Deposit", "Deposit", {"Amount": "2000"})
     with page.expect_popup() as opened:

@@ -161,3 +161,12 @@ def test_the_standard_webhooks_signer_is_accepted(node):
     body = json.dumps({"type": "payment.updated", "data": {"reference": "unknown", "note": "é"}}, ensure_ascii=False)
     assert [send(node, "generic", body, secret) for secret in SECRETS] == [200, 200]
     assert_forgeries_are_refused(node, "generic", body)
+
+
+def test_customers_keep_the_instant_withdrawal_in_dev(cluster):
+    assert cluster.get("/v1/payments/providers")["withdrawals"] == "generic"
+    created = cluster.post("/v1/accounts", account=next(cluster.ids), name="Payer")
+    path, headers = f"/v1/accounts/{created['account']}", cluster.authorization(created["token"])
+    cluster.post(f"{path}/deposit", amount=500, reference="in")
+    cluster.http.post(f"{path}/withdraw", json={"amount": 200, "reference": "out"}, headers=headers).raise_for_status()
+    assert cluster.get(path)["available"] == 300

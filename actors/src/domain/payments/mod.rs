@@ -129,6 +129,8 @@ pub struct Terms {
     pub currency: Currency,
     /// A withdrawal awaits approval if it takes the account's withdrawals in 24 hours above this.
     pub approve_above: Minor,
+    /// Whether customers keep the instant withdrawal, which no provider pays.
+    pub instant_withdrawals: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -79,6 +79,7 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("payments.stripe_secrets_file", secrets_path(&config.payments.stripe, "stripe.secrets")),
         ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
         ("payments.approve_above", config.payments.approve_above.0.to_string()),
+        ("payments.instant_withdrawals", config.payments.instant_withdrawals.to_string()),
         ("payments.timeout_ms", config.payments.timeout.as_millis().to_string()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),

@@ -75,6 +75,7 @@ impl Providers {
             withdrawals: settings.generic.url.as_ref().map(|_| Provider::Generic),
             currency: Currency::new(&config.exchange_api.currency).ok_or("`currency` is not three letters.")?,
             approve_above: settings.approve_above,
+            instant_withdrawals: settings.instant_withdrawals,
         };
         Ok(Some(Self { terms, adapters }))
     }

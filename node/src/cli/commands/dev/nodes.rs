@@ -270,6 +270,8 @@ fn config(
         set("tls.http".into(), args.tls.to_string()),
         set("payments.generic_url".into(), provider.url().into()),
         set("payments.generic_secrets_file".into(), provider.secrets_file().display().to_string()),
+        // Clients that know no provider must work against `dev` too.
+        set("payments.instant_withdrawals".into(), "true".into()),
     ];
     for (peer, (_, quic)) in ports.iter().filter(|(peer, _)| **peer != n) {
         overrides.push(set(format!("peers.n{peer}"), format!("127.0.0.1:{quic}")));
