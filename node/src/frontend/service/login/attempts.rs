@@ -145,8 +145,7 @@ impl Api {
         let Some((holder, LoginOutcome::Challenge { hash, certificates, factors })) =
             self.begin(name, &given, attempt).await?
         else {
-            // Takes as long as a real check, also when the queue is long.
-            place.hash(given.password, [0; 16]).await?;
+            place.verify_nothing(given.password).await?;
             return Err(LoginError::Denied);
         };
         let needs_code = !factors.is_empty() && given.certificate.is_none();

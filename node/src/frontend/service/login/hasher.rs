@@ -4,6 +4,7 @@ use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Mutex, OnceLock, PoisonError, mpsc},
     thread,
+    time::Duration,
 };
 
 use argon2::{Algorithm, Argon2, Params, Version};
@@ -19,6 +20,9 @@ use super::BUSY;
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
 const QUEUE_MAX: usize = 32;
+/// A thread rests this long after a wrong password while half of the queue is taken. Low priority alone is not enough:
+/// a hash also takes memory bandwidth, and a core that the other threads leave only briefly.
+const STORM_PAUSE: Duration = Duration::from_millis(200);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -80,17 +84,25 @@ fn start(threads: usize) -> std::io::Result<mpsc::Sender<Job>> {
 
 impl Place {
     pub async fn hash(self, password: &str, salt: [u8; 16]) -> Result<PasswordHash, ApiError> {
-        let like = PasswordHash { memory_kib: MEMORY_KIB, passes: PASSES, salt, output: Digest([0; 32]) };
-        Ok(PasswordHash { output: self.derive(password, like).await?, ..like })
+        let (password, like) = (password.to_owned(), blank(salt));
+        Ok(PasswordHash { output: self.run(move || argon2id(&password, &like)).await?.map_err(|_| BUSY)?, ..like })
     }
 
     pub async fn verify(self, password: &str, stored: PasswordHash) -> Result<bool, ApiError> {
-        Ok(self.derive(password, stored).await?.0.ct_eq(&stored.output.0).into())
+        let (password, places) = (password.to_owned(), self.permit.semaphore().clone());
+        let check = move || -> argon2::Result<bool> {
+            let is_right: bool = argon2id(&password, &stored)?.0.ct_eq(&stored.output.0).into();
+            if !is_right && places.available_permits() <= QUEUE_MAX / 2 {
+                thread::sleep(STORM_PAUSE);
+            }
+            Ok(is_right)
+        };
+        self.run(check).await?.map_err(|_| BUSY)
     }
 
-    async fn derive(self, password: &str, like: PasswordHash) -> Result<Digest, ApiError> {
-        let password = password.to_owned();
-        self.run(move || argon2id(&password, &like)).await?.map_err(|_| BUSY)
+    /// For an unknown name. It takes as long as a wrong password, also when the queue is long.
+    pub async fn verify_nothing(self, password: &str) -> Result<(), ApiError> {
+        self.verify(password, blank([0; 16])).await.map(drop)
     }
 
     pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
@@ -102,6 +114,11 @@ impl Place {
         jobs.send(Box::new(job)).map_err(|_| BUSY)?;
         result.await.map_err(|_| BUSY)
     }
+}
+
+/// The present costs, and an output that no password has.
+fn blank(salt: [u8; 16]) -> PasswordHash {
+    PasswordHash { memory_kib: MEMORY_KIB, passes: PASSES, salt, output: Digest([0; 32]) }
 }
 
 fn argon2id(password: &str, like: &PasswordHash) -> argon2::Result<Digest> {
