@@ -82,3 +82,13 @@ tests:
       - {expr: *alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="NoBackup"}', value: 1}]}
       - {expr: *alerts, eval_time: 85m, exp_samples: []}
       - {expr: *alerts, eval_time: 93m, exp_samples: [{labels: '{alertname="BackupIsStale"}', value: 1}]}
+  - name: a provider goes down while one withdrawal is being sent and another awaits approval
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_payment_wait_seconds{instance="n1",status="awaiting_approval"}', values: 9000+60x130}
+      - {series: 'stakehold_payment_wait_seconds{instance="n1",status="sending"}', values: 0+60x70 0x60}
+      - {series: 'stakehold_payment_reconciliation_age_seconds{instance="n1"}', values: 0+60x130}
+    promql_expr_test:
+      - {expr: &payment_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname=~"Pay.*"})', eval_time: 55m, exp_samples: []}
+      - {expr: *payment_alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="PayoutIsStuck"}', value: 1}]}
+      - {expr: *payment_alerts, eval_time: 125m, exp_samples: [{labels: '{alertname="PaymentsNotReconciled"}', value: 1}]}

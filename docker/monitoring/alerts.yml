@@ -118,3 +118,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The restored exchange pays nothing out. Reconcile it, and run `stakehold ctl cluster resume`."
+      - alert: PayoutIsStuck
+        # Raise this if your provider takes longer to pay.
+        expr: max(stakehold_payment_wait_seconds{status="sending"}) > 3600
+        labels: {severity: ticket}
+        annotations:
+          summary: "A withdrawal has been at the provider for {{ $value | humanizeDuration }}. Run `stakehold ctl payments list --status sending`."
+      - alert: PaymentsNotReconciled
+        expr: max(stakehold_payment_reconciliation_age_seconds) > 7200
+        labels: {severity: ticket}
+        annotations:
+          summary: "No reconciliation has completed for {{ $value | humanizeDuration }}. `stakehold ctl payments reconcile` shows why."

@@ -17,10 +17,10 @@ use std::{
 use serde_json::Value;
 use stakehold::{
     client::{Client, HttpClient},
-    tools::harness::Cluster,
+    tools::{fake_provider::FakeProvider, harness::Cluster},
 };
 use stakehold_actors::{api::Request, domain::types::AccountId};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 const LIVENESS: Duration = Duration::from_secs(40);
 /// The labels that Prometheus adds to each series, and the bucket label of histograms.
@@ -94,7 +94,11 @@ fn names_a_grouped_function(rest: &str) -> bool {
 
 async fn metrics_of_a_node() -> String {
     let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
-    let cluster = Cluster::start(program, 1, &[]).await.unwrap_or_else(|error| panic!("{error}"));
+    let directory = tempfile::tempdir().unwrap();
+    let provider = FakeProvider::start(directory.path()).await.unwrap();
+    let secrets = provider.secrets_file().display().to_string();
+    let settings = [("PAYMENTS_GENERIC_URL", provider.url()), ("PAYMENTS_GENERIC_SECRETS_FILE", &secrets)];
+    let cluster = Cluster::start(program, 1, &settings).await.unwrap_or_else(|error| panic!("{error}"));
     let target = cluster.target();
     // One request per front end, so that the per-route series exist.
     for (client, account) in [(Client::http(&target), AccountId(1)), (Client::quic(&target), AccountId(2))] {
@@ -105,7 +109,17 @@ async fn metrics_of_a_node() -> String {
     // A node has no backup age until one is reported.
     let (client, report) = (HttpClient::new(&target).unwrap(), r#"{"restorable_at": 1}"#.into());
     client.exchange(hyper::Method::POST, "/v1/cluster/backup", report).await.unwrap();
-    metrics::of(&target.http).await
+    // The age of the reconciliation appears last.
+    let complete = async {
+        loop {
+            let text = metrics::of(&target.http).await;
+            if text.contains("payment_reconciliation_age") {
+                return text;
+            }
+            sleep(Duration::from_millis(500)).await;
+        }
+    };
+    timeout(LIVENESS, complete).await.expect("the node leads cell 0")
 }
 
 /// Every query of a dashboard, with its panel's title and data source.
