@@ -283,7 +283,10 @@ impl Answers {
         let reused = Verdict::Refused(Refusal::ReferenceReused);
         let Some((first, answer)) = self.calls.get(&key) else {
             ensure!(*verdict != reused, "I4", "{command:?} is refused as another's, and is the first");
-            self.calls.insert(key, (command.clone(), verdict.clone()));
+            // A held withdrawal leaves its reference unused.
+            if *verdict != Verdict::Refused(Refusal::WithdrawalHeld) {
+                self.calls.insert(key, (command.clone(), verdict.clone()));
+            }
             return Ok(true);
         };
         if first == command {
