@@ -16,7 +16,12 @@ use serde::de::DeserializeOwned;
 use stakehold_actors::domain::payments::Provider;
 
 use super::Error;
-use crate::{config::payments::Endpoint, identity::pki, protocol::payments::signature::WebhookKey, sys::files};
+use crate::{
+    config::payments::Endpoint,
+    identity::{key_file, pki},
+    protocol::payments::signature::WebhookKey,
+    sys::files,
+};
 
 const RESPONSE_BYTES_MAX: usize = 8 << 20;
 /// The present secret, and the one before or after it during a rotation.
@@ -43,7 +48,7 @@ impl Connection {
         let wrong = |why: String| format!("{path}, which `payments.{name}_secrets_file` names, {why}.");
         let text = files::read(&endpoint.secrets_file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
         let text = text.ok_or_else(|| wrong("does not exist".into()))?;
-        let (authorization, webhook_keys) = parse_secrets(provider, &String::from_utf8_lossy(&text)).map_err(wrong)?;
+        let (authorization, webhook_keys) = parse_secrets(provider, &key_file::decode(&text)).map_err(wrong)?;
         let unusable = |error: anyhow::Error| format!("`payments.{name}_url` cannot be used: {error:#}.");
         let url = Url::parse(url).map_err(|error| unusable(error.into()))?;
         // The HTTP client takes the process's default, which may be set already.
