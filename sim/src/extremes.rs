@@ -8,6 +8,7 @@ use stakehold_actors::domain::{
     command::{Command, Fund},
     market::{BET_DELAY_MAX_S, VOLUME_MAX},
     settlement::BASIS_POINTS,
+    sportsbook::BookCommand,
     types::Minor,
     wallet::{MAX_BALANCE, MAX_NAME},
 };
@@ -46,6 +47,14 @@ pub fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Command> {
         Command::Fund(fund) => Command::Fund(Fund { instruction: twisted(&fund.instruction, rng)?, ..fund.clone() }),
         Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } | Command::OpenLog { .. } => {
             return None;
+        }
+        Command::Sportsbook(command) => {
+            let mut odd = twisted(command, rng)?;
+            // The gateway sets how long a stake is held.
+            if let (BookCommand::Hold(odd), BookCommand::Hold(ticket)) = (&mut *odd, &**command) {
+                odd.good_until = ticket.good_until;
+            }
+            Command::Sportsbook(odd)
         }
         other => twisted(other, rng)?,
     })
