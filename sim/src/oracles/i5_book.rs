@@ -228,6 +228,7 @@ impl Pitches {
         }
         let is_batch = facts
             .batches()
+            .filter(|(_, content)| facts.accepted.iter().any(|(_, accepted)| accepted == content))
             .any(|(batch, _)| new.iter().any(|(_, order)| order.reference == batch.reference))
             || facts.cash_outs.iter().any(|record| new.iter().any(|(_, order)| record.orders.contains(&order.order)));
         ensure!(is_batch || new.len() < 2, "I5", "two new orders at once in {market}");
