@@ -159,7 +159,7 @@ impl Exchange {
 
     async fn dispatch(&self, call: &Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
-        // An instant withdrawal pays nobody, so a customer must go through the provider.
+        // An instant withdrawal only debits the wallet, so a customer must go through the provider.
         if !self.instant_withdrawals
             && matches!((call.principal, &call.request), (Principal::Account(_), Request::Withdraw { .. }))
         {

@@ -63,7 +63,7 @@ async fn forged_old_and_repeated_webhooks_change_nothing() {
         assert_eq!(send(&site, now, &both, &event).await, 200);
         assert_eq!(site.wallet().await, [4_000, 0]);
     }
-    // Whoever has stolen the secret can only make the exchange ask the provider.
+    // An attacker with the secret can only make the exchange ask the provider.
     let lie = json!({"data": {"reference": id(&deposit), "amount": 9_000, "refunded": 0}, "pad": "x".repeat(200_000)});
     assert_eq!([signed(&lie).await, signed(&json!({"data": {"reference": "unknown"}})).await], [200; 2]);
     assert_eq!((site.wallet().await, site.cases().await), ([4_000, 0], vec![]));

@@ -144,7 +144,7 @@ pub enum PaymentCommand {
     Send(PaymentId),
     /// An observation that contradicts the payment opens a case and changes nothing else.
     Observe(PaymentId, Observation),
-    /// Fails a deposit that the provider has not acknowledged, and that nobody can therefore have paid.
+    /// Fails a deposit that the provider has not acknowledged, so the customer cannot have paid it.
     Abandon(PaymentId),
     /// Opens a case for a payment that the provider should know and does not. An open deposit also fails.
     Missing(PaymentId),
