@@ -4,6 +4,7 @@
 //! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
 mod compat;
+pub(crate) mod guards;
 pub mod journal;
 pub mod ledger_log;
 pub mod payments;
@@ -26,32 +27,42 @@ pub use self::{
     spec::{Access, Kind, Retry, RoutingKey, Spec},
 };
 use crate::domain::{
-    admin::{Actor, ApprovalId, Roles, StaffId},
-    batch::{Amendments, Batch, BatchOutcome},
-    cash_out::{CashOut, CashedOut, Quote},
-    catalogue::{MarketRow, MarketState, MarketUpdate},
-    cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
     command::OrderKey,
-    events::Event,
-    filters::{EventFilter, MarketFilter},
-    ledger::Checkpoint,
-    market_data::{DepthView, HistoryQuery, PositionView, RunnerHistory, TradesPage, TradesQuery},
-    options::{MarketOptions, NonRunners},
-    order_details::{OrderDetail, OrderFacts, OrderRefs},
-    paging::Paged,
-    payments::{Flow, PaymentKey, PaymentView},
-    protection::{ProtectionChange, ProtectionView},
+    containers::paging::Paged,
+    listing::{
+        catalogue::{MarketRow, MarketState, MarketUpdate},
+        events::Event,
+        filters::{EventFilter, MarketFilter},
+        options::{MarketOptions, NonRunners},
+    },
+    money::{
+        ledger::Checkpoint,
+        payments::{PaymentKey, PaymentView},
+    },
+    ordering::{
+        batch::{Amendments, Batch, BatchOutcome},
+        cash_out::{CashOut, CashedOut, Quote},
+        order_details::{OrderDetail, OrderFacts, OrderRefs},
+        starting_price::StartingPrices,
+    },
+    oversight::{
+        admin::{Actor, ApprovalId, Roles, StaffId},
+        protection::{ProtectionChange, ProtectionView},
+    },
+    reads::{
+        cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
+        market_data::{DepthView, HistoryQuery, PositionView, RunnerHistory, TradesPage, TradesQuery},
+    },
     sportsbook::HouseTotals,
-    starting_price::StartingPrices,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
         Reference, Refusal, RunnerId,
     },
 };
 pub use crate::domain::{
-    batch::NewOrder,
     command::WhichOrder,
-    views::{
+    ordering::batch::NewOrder,
+    reads::views::{
         AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
         RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
     },
@@ -442,24 +453,9 @@ impl Request {
         Some(OrderKey { account, market: spec.delayed_in()?, reference: spec.reference?.clone(), index: 0 })
     }
 
-    /// Whether the request moves money in a way that a second exchange could repeat or contradict.
-    pub(crate) fn pays_out(&self) -> bool {
-        self.withdraws() || matches!(self, Self::Settle { .. } | Self::Resettle { .. } | Self::Finalise { .. })
-    }
-
-    /// Whether the request takes money out of a wallet, at once or through a provider.
-    pub(crate) fn withdraws(&self) -> bool {
-        matches!(self, Self::Withdraw { .. } | Self::Payment(PaymentRequest::Begin { flow: Flow::Withdrawal, .. }))
-    }
-
     /// Whether the request is recorded as an act, or subject to the four-eyes policy.
     pub fn is_administrative(&self) -> bool {
-        let spec = self.spec();
-        (spec.access == Access::Operator && spec.kind != Kind::Read)
-            || matches!(
-                self,
-                Self::Withdraw { .. } | Self::Protect { .. } | Self::Payment(PaymentRequest::Begin { .. })
-            )
+        self.spec().guards.is_act
     }
 
     /// Whether the request changes nothing, so that its outcome is never unknown.

@@ -1,4 +1,4 @@
-//! Aliases that keep earlier public paths compiling for dependent crates; `tests/public_paths.rs` checks them.
+//! Aliases that keep earlier public paths compiling for dependent crates; `tests/structure/released/` checks them.
 //!
 //! Code in this workspace uses the real paths.
 

@@ -1,33 +1,23 @@
-//! The `stakehold` program: the server around the replicated cells and actors, its clients and its tools.
+//! The `stakehold` program: its command line, and the public paths of three inner packages.
 //!
-//! Outside tests, a module imports only from the rows below its own.
-//!
-//! | Module | Contents |
-//! |---|---|
-//! | [`cli`] | Subcommands and their output |
-//! | [`tools`] | Benchmark, replay, demo bots, process harness |
-//! | [`client`], [`server`] | Clients of a cluster; assembly of one node. Neither imports the other |
-//! | [`frontend`] | The HTTP and QUIC front ends, and the service that they share |
-//! | [`protocol`] | What clients and servers agree on: JSON types, QUIC frames, errors |
-//! | [`forecast`] | Predicts load and the nodes that it needs, as pure functions |
-//! | [`identity`] | Data directory identity, founding record, certificates |
-//! | [`config`] | A node's settings |
-//! | [`sys`] | Allocator, files, signals, clock, runtime |
+//! | Modules | Package | Contents |
+//! |---|---|---|
+//! | [`cli`] | this one | Subcommands and their output |
+//! | [`tools`] | `stakehold-tools` | Benchmark, replay, fraud watcher, demo bots, process harness |
+//! | [`server`], [`frontend`] | `stakehold-server` | Assembly of one node; its HTTP and QUIC front ends |
+//! | [`client`], [`protocol`] | `stakehold-common` | Clients of a cluster; JSON types, QUIC frames and errors |
+//! | [`identity`], [`config`], [`sys`] | `stakehold-common` | Certificates, settings and the operating system |
 //!
 //! Start at [`server::node`] for start-up, or at [`frontend::http::answer`] for the path of a request.
 
 pub mod cli;
-pub mod client;
 #[doc(hidden)]
 mod compat;
-pub mod config;
-pub(crate) mod forecast;
-pub mod frontend;
-pub mod identity;
-pub mod protocol;
-pub mod server;
-pub mod sys;
-pub mod tools;
+
+use stakehold_common::forecast;
+pub use stakehold_common::{client, config, identity, protocol, sys};
+pub use stakehold_server::{frontend, server};
+pub use stakehold_tools::tools;
 
 #[doc(hidden)]
 pub use self::compat::*;

@@ -2,7 +2,7 @@
 //!
 //! In production these are tokio's timers. In a simulation they also report their deadline, their expiry and the source
 //! location that created them. All simulated code must use this module, or the simulator would not wake the node in
-//! time. `node/tests/structure.rs` enforces this.
+//! time. `node/tests/structure/` enforces this.
 
 #[cfg(not(feature = "simulation"))]
 pub use tokio::time::{Sleep, Timeout, sleep, sleep_until, timeout, timeout_at};

@@ -197,7 +197,7 @@ fn summary(outcome: &Outcome) -> String {
 }
 
 #[cfg(test)]
-#[path = "../../node/tests/support/help.rs"]
+#[path = "../../node/src/cli/help.rs"]
 mod help;
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! The simulator's command line.
 
 #[global_allocator]
-static ALLOCATOR: stakehold::sys::allocator::Allocator = stakehold::sys::allocator::Allocator;
+static ALLOCATOR: stakehold_common::sys::allocator::Allocator = stakehold_common::sys::allocator::Allocator;
 
 fn main() -> std::process::ExitCode {
-    stakehold::sys::allocator::keep_free_memory();
+    stakehold_common::sys::allocator::keep_free_memory();
     stakehold_sim::cli::main()
 }

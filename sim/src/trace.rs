@@ -155,9 +155,8 @@ mod tests {
         let timers = events.iter().filter(|event| event.kind == "timer");
         for timer in timers {
             let place = timer.text.strip_prefix("set in ").expect("it says where");
-            let known = ["raft/src/", "actors/src/", "node/src/", "sim/src/", "openraft-"]
-                .iter()
-                .any(|begin| place.starts_with(begin));
+            let known =
+                ["raft/src/", "actors/src/", "sim/src/", "openraft-"].iter().any(|begin| place.starts_with(begin));
             assert!(known, "{timer}");
             assert!(timer.node.is_some(), "{timer}");
         }

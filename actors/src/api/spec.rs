@@ -1,11 +1,11 @@
-//! The properties of each [`Request`]: routing, access, retry safety, reference and cost.
+//! The properties of each [`Request`]: routing, access, guards, retry safety, reference and cost.
 //!
 //! The matches here have no default arm, so a new request does not compile until it states them.
 
-use super::Request;
+use super::{Request, guards::Guards};
 use crate::domain::{
-    batch::{Amendment, Amendments},
-    paging::PAGE_MAX,
+    containers::paging::PAGE_MAX,
+    ordering::batch::{Amendment, Amendments},
     types::{AccountId, EventId, MarketId, Reference},
 };
 
@@ -28,6 +28,7 @@ pub struct Spec<'a> {
     pub reference: Option<&'a Reference>,
     /// Tokens taken from the account's rate limit; at least 1.
     pub cost: u32,
+    pub(crate) guards: Guards,
 }
 
 /// Selects the cell that serves a request.
@@ -196,7 +197,8 @@ impl Request {
             }
             Self::Sportsbook(ref request) => request.properties(),
         };
-        Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
+        let cost = u32::try_from(cost.max(1)).unwrap_or(u32::MAX);
+        Spec { key, access, kind, retry, reference, cost, guards: Guards::of(self) }
     }
 
     /// [`Spec::reference`], for a front end that receives the reference apart from the request.

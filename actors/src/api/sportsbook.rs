@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Access, Kind, Request, Response, Retry, RoutingKey, spec::HEAVY_COST};
 use crate::domain::{
-    batch::BatchRefusal,
-    paging::{Paged, ROWS_MAX},
+    containers::paging::{Paged, ROWS_MAX},
+    listing::validation::{InvalidField, within},
+    ordering::batch::BatchRefusal,
     sportsbook::{FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketId, TicketRequest},
     types::{AccountId, MarketId, Reference},
-    validation::{InvalidField, within},
 };
 
 /// Tickets in a page that cost as much as one request.

@@ -2,11 +2,13 @@
 
 use super::{ApiError, Request, payments::PaymentRequest};
 use crate::domain::{
-    batch::{CHANGES_MAX, check_count},
-    cash_out::check_share,
-    market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
-    paging::{PAGE_MAX, ROWS_MAX},
-    validation::{InvalidField, require, within},
+    containers::paging::{PAGE_MAX, ROWS_MAX},
+    listing::validation::{InvalidField, require, within},
+    ordering::{
+        batch::{CHANGES_MAX, check_count},
+        cash_out::check_share,
+    },
+    reads::market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
 };
 
 impl Request {

@@ -79,30 +79,34 @@ pub use self::{
     recovery::Recovered,
 };
 use super::{
-    admin::AdminState,
-    buckets::Buckets,
-    cases::Cases,
+    archive::{
+        filed_details::DetailTree,
+        filed_results::Results,
+        order_locator::OrderLocator,
+        statement::{Filing, STATEMENT_LINES, Tree},
+    },
     command::{Command, Effect, Message, Verdict},
-    deadlines::{Deadline, Deadlines},
-    events::Event,
-    filed_details::DetailTree,
-    filed_results::Results,
+    containers::buckets::Buckets,
     format,
-    funding::Funding,
-    interruptions::{Interruption, Interruptions},
-    ledger::{self, Checkpoint, Posting, Totals},
-    ledger_log::LedgerLog,
-    login::Logins,
+    listing::{
+        events::Event,
+        options::{MarketOptions, NonRunners},
+    },
     market::{Changes, Market},
-    options::{MarketOptions, NonRunners},
-    order_locator::OrderLocator,
-    payments::Payments,
-    protection::Protections,
-    references::References,
+    money::{
+        ledger::{self, Checkpoint, Posting, Totals},
+        payments::Payments,
+        wallet::Wallets,
+    },
+    ordering::{
+        deadlines::{Deadline, Deadlines},
+        funding::Funding,
+        interruptions::{Interruption, Interruptions},
+    },
+    oversight::{admin::AdminState, cases::Cases, ledger_log::LedgerLog, login::Logins, protection::Protections},
+    retries::references::References,
     sportsbook::state::Sportsbook,
-    statement::{Filing, STATEMENT_LINES, Tree},
     types::{AccountId, EventId, MarketId, MarketStatus, OrderId, Refusal},
-    wallet::Wallets,
 };
 
 /// A shard of the exchange: a deterministic state machine that holds many wallets and markets, and their ledger.

@@ -8,26 +8,34 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
-    admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
-    batch::{Amendments, Batch},
-    cases::{Case, Finding},
-    cash_out::CashOut,
-    catalogue::{MarketState, MarketUpdate},
-    content::content,
-    events::Event,
-    ledger::{Checkpoint, Posting, Totals},
-    ledger_log::SaltSecret,
-    login::{LoginCommand, LoginOutcome},
-    options::{MarketOptions, NonRunners},
-    order_details::OrderRefs,
-    payments::PaymentCommand,
-    protection::ProtectionChange,
+    listing::{
+        catalogue::{MarketState, MarketUpdate},
+        events::Event,
+        options::{MarketOptions, NonRunners},
+    },
+    money::{
+        ledger::{Checkpoint, Posting, Totals},
+        payments::PaymentCommand,
+    },
+    ordering::{
+        batch::{Amendments, Batch},
+        cash_out::CashOut,
+        order_details::OrderRefs,
+    },
+    oversight::{
+        admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
+        cases::{Case, Finding},
+        ledger_log::SaltSecret,
+        login::{LoginCommand, LoginOutcome},
+        protection::ProtectionChange,
+    },
+    reads::views::{MarketDelta, WalletReceipt},
+    retries::content::content,
     sportsbook::{BookCommand, BookMessage, TicketId},
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
     },
-    views::{MarketDelta, WalletReceipt},
 };
 
 /// The epochs and deadline under which an order was admitted. The market's cell refuses the order if they no longer
@@ -380,7 +388,7 @@ pub enum Command {
         actor: Actor,
         finding: Box<Finding>,
     },
-    /// Opens the [ledger log](super::ledger_log). An open log keeps its secret. Before format 11, or on a journal that
+    /// Opens the [ledger log](super::oversight::ledger_log). An open log keeps its secret. Before format 11, or on a journal that
     /// was trimmed, this gives `WRONG_STATE`.
     OpenLog {
         secret: SaltSecret,
@@ -477,9 +485,9 @@ pub enum Message {
     /// account has entered also get [`Message::CancelAll`].
     CancelTakenIn { account: AccountId },
     /// Wallet to market, [from format 9 on](super::format::WALLET_TELLS_ITS_MEANS): an instruction that it could not
-    /// pay for, and the account's [means](super::wallet::Wallet::means) at that moment.
+    /// pay for, and the account's [means](super::money::wallet::Wallet::means) at that moment.
     Unpaid { funded: Funded, means: Minor },
-    /// The [cell of the staff](super::admin::HOME) to every other cell.
+    /// The [cell of the staff](super::oversight::admin::HOME) to every other cell.
     Policy(Policy),
     /// Wallet to every other cell.
     Standing { account: AccountId, standing: Standing },

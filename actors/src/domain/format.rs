@@ -51,13 +51,13 @@ pub const FUNDED_UNTIL_IT_FITS: u16 = 8;
 pub const FUNDING_OF_NOTHING: u16 = 8;
 
 /// A wallet that cannot pay reports the account's total funds for that market. If they suffice, but are in transit or
-/// held for other orders, the funding is retried [within limits](super::funding::Funding::has_patience).
+/// held for other orders, the funding is retried [within limits](super::ordering::funding::Funding::has_patience).
 pub const WALLET_TELLS_ITS_MEANS: u16 = 9;
 
 /// A cell records the time of recent market changes and cancel-alls, for orders that are retried after a failover.
 pub const DATES_INTERRUPTIONS: u16 = 10;
 
-/// A market can be created with [options](super::options).
+/// A market can be created with [options](super::listing::options).
 pub const MARKET_OPTIONS: u16 = 11;
 
 /// In a market with several winners, a non-runner reduces the winnings instead of the whole price.
@@ -72,27 +72,27 @@ pub const SELF_CANCELS: u16 = 11;
 /// A cell keeps a journal of [records](super::records).
 pub const JOURNAL: u16 = 11;
 
-/// A cell keeps [events](super::events), a [catalogue](super::catalogue) and version for each market, [details of
-/// orders](super::order_details) and [cleared markets](super::cleared).
+/// A cell keeps [events](super::listing::events), a [catalogue](super::listing::catalogue) and version for each market, [details of
+/// orders](super::ordering::order_details) and [cleared markets](super::reads::cleared).
 pub const CATALOGUE: u16 = 11;
 
-/// A cell accepts [batches and amendments](super::batch), remembers expired heartbeats, and offers
-/// [cross-matching](super::cross), the [starting price](super::starting_price) and [cash-out](super::cash_out).
+/// A cell accepts [batches and amendments](super::ordering::batch), remembers expired heartbeats, and offers
+/// [cross-matching](super::trading::cross), the [starting price](super::ordering::starting_price) and [cash-out](super::ordering::cash_out).
 pub const BETTING_PRODUCTS: u16 = 11;
 
-/// A cell keeps [logins](super::login).
+/// A cell keeps [logins](super::oversight::login).
 pub const LOGINS: u16 = 11;
 
-/// A cell keeps [staff, approvals, acts and restrictions on accounts](super::admin).
+/// A cell keeps [staff, approvals, acts and restrictions on accounts](super::oversight::admin).
 pub const ADMIN: u16 = 11;
 
-/// A cell enforces [limits, time-outs and exclusions](super::protection).
+/// A cell enforces [limits, time-outs and exclusions](super::oversight::protection).
 pub const PROTECTION: u16 = 11;
 
-/// A cell keeps [payments](super::payments).
+/// A cell keeps [payments](super::money::payments).
 pub const PAYMENTS: u16 = 11;
 
-/// A cell keeps [cases](super::cases) and their holds.
+/// A cell keeps [cases](super::oversight::cases) and their holds.
 pub const CASES: u16 = 11;
 
 /// A cell keeps the tickets and offers of the [sportsbook](super::sportsbook).

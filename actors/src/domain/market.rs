@@ -58,8 +58,8 @@ pub use self::{
     prefetch::PREFETCH_DEPTH,
 };
 use super::{
-    book::OrderNo,
-    options::NonRunners,
+    listing::options::NonRunners,
+    trading::book::OrderNo,
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Refusal, RunnerId},
 };
 

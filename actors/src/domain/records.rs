@@ -6,18 +6,17 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    admin::Act,
-    cases::Case,
-    cash_out::CashOutRecord,
-    catalogue::MarketState,
-    events::Event,
-    ledger::{Account, Checkpoint, Posting},
-    order_details::{LapseReason, OrderRefs},
-    protection::ProtectionEvent,
+    listing::{catalogue::MarketState, events::Event},
+    money::ledger::{Account, Checkpoint, Posting},
+    ordering::{
+        cash_out::CashOutRecord,
+        order_details::{LapseReason, OrderRefs},
+        starting_price::SpTerms,
+    },
+    oversight::{admin::Act, cases::Case, protection::ProtectionEvent},
+    reads::views::Few,
     sportsbook::Ticket,
-    starting_price::SpTerms,
     types::{AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side},
-    views::Few,
 };
 
 /// Postings or balances per record.
@@ -78,7 +77,7 @@ pub enum Record {
     /// A case when it is opened, and after each review.
     Case(Box<Case>),
     /// A deposit, a withdrawal, or a later step of one. Its postings follow. Through a provider, the reference is the
-    /// [payment's id](super::payments::PaymentId).
+    /// [payment's id](super::money::payments::PaymentId).
     Payment {
         account: AccountId,
         kind: PaymentKind,

@@ -227,7 +227,7 @@ pub enum Persistence {
     #[default]
     Lapse,
     Persist,
-    /// Becomes a bet at the [starting price](super::starting_price), without a limit.
+    /// Becomes a bet at the [starting price](super::ordering::starting_price), without a limit.
     MarketOnClose,
 }
 
@@ -342,7 +342,7 @@ pub enum Refusal {
     /// A cash-out's value is below its `min_value`.
     ValueTooLow,
     ExposureWouldRise,
-    /// See the limits in [`cash_out`](super::cash_out).
+    /// See the limits in [`cash_out`](super::ordering::cash_out).
     CashOutTooLarge,
     /// The sportsbook has no live price for the runner.
     NotOffered,

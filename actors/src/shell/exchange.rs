@@ -47,11 +47,13 @@ use crate::{
         stats::ClusterStats,
     },
     domain::{
-        admin::{AdminOutcome, AdminRequest},
-        catalogue::MarketState,
         cell::Cell,
-        login::{LoginOutcome, LoginRequest},
-        payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
+        listing::catalogue::MarketState,
+        money::payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
+        oversight::{
+            admin::{AdminOutcome, AdminRequest},
+            login::{LoginOutcome, LoginRequest},
+        },
         sportsbook::HouseTotals,
         types::{MarketId, Refusal},
     },
@@ -166,7 +168,7 @@ impl Exchange {
             return Err(ApiError::Forbidden);
         }
         call.request.validate()?;
-        if call.request.pays_out() && self.hold().is_some() {
+        if call.request.spec().guards.is_held_after_restore && self.hold().is_some() {
             return Err(ApiError::Held);
         }
         let fan_out = FanOut { router: &self.router, local: self, call };

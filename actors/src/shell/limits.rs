@@ -1,6 +1,6 @@
 //! The settings of an exchange node.
 
-use crate::domain::{options::NonRunners, payments::Terms};
+use crate::domain::{listing::options::NonRunners, money::payments::Terms};
 
 /// Capacity limits, timeouts and defaults.
 #[derive(Clone, Debug)]

@@ -4,6 +4,7 @@
 //!
 //! | Modules | Job |
 //! |---|---|
+//! | [`kernel`] | A node without its front ends, as the server and the simulator run it |
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
 //! | [`attach`], [`recovery`] | Set up the components' state for each local replica, and a restored cluster's |
 //! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
@@ -22,6 +23,8 @@ mod exchange;
 mod failure;
 mod feed;
 mod journal;
+#[doc(hidden)]
+pub mod kernel;
 mod leader;
 mod limits;
 mod query;
@@ -32,10 +35,12 @@ mod sportsbook;
 mod status;
 pub mod trace;
 
-pub use auth::rights::{ACCOUNT_READERS, is_harmless, permitted, scope_for};
+pub use auth::rights::{is_harmless, permitted, scope_for};
 pub use exchange::Exchange;
 pub use feed::subscription::{FeedEvent, MarketFeed};
 pub use journal::LogAccess;
 pub use limits::Limits;
 pub use replica::hold::Hold;
 pub use status::gauges::{CellGauge, LatencyView, Load};
+
+pub use crate::api::guards::ACCOUNT_READERS;

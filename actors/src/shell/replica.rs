@@ -29,7 +29,7 @@ use crate::domain::{
     command::{Command, Effect, OrderKey, Verdict},
     format::FIRST,
     market::Market,
-    protection::ProtectionView,
+    oversight::protection::ProtectionView,
     types::{AccountId, MarketId, Refusal},
 };
 

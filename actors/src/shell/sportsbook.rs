@@ -21,9 +21,9 @@ use crate::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        admin::HOME,
-        batch::BatchRefusal,
-        paging::Paged,
+        containers::paging::Paged,
+        ordering::batch::BatchRefusal,
+        oversight::admin::HOME,
         sportsbook::{LegRequest, OddsView, PricedLeg, PricedTicket, TicketRequest, TicketStatus},
         types::{MarketId, Refusal},
     },

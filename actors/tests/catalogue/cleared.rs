@@ -8,7 +8,7 @@ use stakehold_actors::domain::{
     types::{MarketResult, Minor, Side},
 };
 
-use crate::rig::{BACKER, LAYER, Rig, refs, shares};
+use crate::catalogue::rig::{BACKER, LAYER, Rig, refs, shares};
 
 #[test]
 fn results_follow_corrections_and_survive_archiving() {

@@ -12,7 +12,7 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::{Machine, history::Gather};
 
-use crate::rig::{BACKER, LAYER, Rig, shares};
+use crate::catalogue::rig::{BACKER, LAYER, Rig, shares};
 
 type Sent = Vec<(OrderRequest, Result<OrderId, Refusal>)>;
 

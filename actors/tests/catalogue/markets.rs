@@ -13,7 +13,7 @@ use stakehold_actors::domain::{
     },
 };
 
-use crate::rig::{BACKER, Rig, definition, shares};
+use crate::catalogue::rig::{BACKER, Rig, definition, shares};
 
 #[test]
 fn a_retry_does_not_undo_a_later_event() {

@@ -10,7 +10,7 @@ use stakehold_actors::domain::{
     types::{MarketResult, Minor, Persistence, Refusal, RunnerId, Side},
 };
 
-use crate::rig::{BACKER, Rig, refs, shares};
+use crate::catalogue::rig::{BACKER, Rig, refs, shares};
 
 #[test]
 fn a_replacement_keeps_the_references_and_a_stale_version_is_refused() {

@@ -10,7 +10,7 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::Out;
 
-use crate::rig::{BACKER, LAYER, Rig, shares};
+use crate::catalogue::rig::{BACKER, LAYER, Rig, shares};
 
 const LOSS: LimitKey = LimitKey { kind: LimitKind::Loss, period: Period::Day };
 const DEPOSIT: LimitKey = LimitKey { kind: LimitKind::Deposit, period: Period::Week };

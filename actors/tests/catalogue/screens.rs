@@ -9,7 +9,7 @@ use stakehold_actors::domain::{
     types::{EventId, MarketDefinition, Minor, Side},
 };
 
-use crate::rig::{BACKER, Rig};
+use crate::catalogue::rig::{BACKER, Rig};
 
 #[test]
 fn position_and_depth_show_matched_and_unmatched_bets() {

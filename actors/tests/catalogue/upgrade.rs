@@ -12,7 +12,7 @@ use stakehold_actors::domain::{
     types::{EventId, Minor, Refusal},
 };
 
-use crate::rig::{BACKER, LAYER, Rig, shares};
+use crate::catalogue::rig::{BACKER, LAYER, Rig, shares};
 
 #[test]
 fn markets_in_every_state_are_migrated_and_the_journal_reproduces_the_balances() {

@@ -8,7 +8,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::{Cells, disk::Faults, ids::kind};
 
-use crate::{account, market, order, place, support::Cluster};
+use crate::exchange::{account, market, order, place, support::Cluster};
 
 #[tokio::test(start_paused = true)]
 async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {

@@ -6,7 +6,7 @@ use stakehold_actors::{api::Request, domain::types::Minor};
 use stakehold_raft::{CellId, disk::Faults};
 use tokio::time::{interval, sleep, timeout};
 
-use crate::{account, reference, statements::volumes, support::Cluster};
+use crate::exchange::{account, reference, statements::volumes, support::Cluster};
 
 const CELL: CellId = CellId(0);
 const FIRST: &str = "archive/0-0.volume";

@@ -3,7 +3,7 @@
 use futures::future::join_all;
 use stakehold_actors::api::{Request, Response};
 
-use crate::{account, support::Cluster};
+use crate::exchange::{account, support::Cluster};
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_audits_beyond_the_retention_limit_all_return_current_totals() {

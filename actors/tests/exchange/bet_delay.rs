@@ -13,7 +13,7 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 use tokio::time::{Instant, timeout};
 
-use crate::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster};
+use crate::exchange::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster};
 
 /// A cell admits 2,048 new orders at a time. A five-second bet delay must not limit it to 400 per second.
 #[tokio::test(start_paused = true)]

@@ -9,7 +9,7 @@ use stakehold_actors::{
 use stakehold_raft::{Cells, disk::Faults, ids::kind};
 use tokio::time::{Instant, sleep};
 
-use crate::{account, assert_audit_is_zero, market, order, reference, support::Cluster};
+use crate::exchange::{account, assert_audit_is_zero, market, order, reference, support::Cluster};
 
 const ORDERS: usize = 200;
 

@@ -10,7 +10,7 @@ use stakehold_actors::{
     },
 };
 
-use crate::{account, market, order, place, reference, support::Cluster, until, wallet, winner};
+use crate::exchange::{account, market, order, place, reference, support::Cluster, until, wallet, winner};
 
 async fn detailed(cluster: &Cluster, request: Request) -> (Response, Details) {
     let exchange = cluster.exchange(2);

@@ -15,7 +15,9 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 use tokio::time::sleep;
 
-use crate::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster, wallet, winner};
+use crate::exchange::{
+    account, assert_audit_is_zero, market, order, place, reference, support::Cluster, wallet, winner,
+};
 
 async fn ask(cluster: &Cluster, node: u16, requests: &[Request]) -> Vec<Result<(Response, Details), ApiError>> {
     let (exchange, mut answers) = (cluster.exchange(node), Vec::new());

@@ -7,7 +7,9 @@ use stakehold_actors::{
     domain::types::{AccountId, MarketId, Minor, OrderView, Side},
 };
 
-use crate::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster, until, winner};
+use crate::exchange::{
+    account, assert_audit_is_zero, market, order, place, reference, support::Cluster, until, winner,
+};
 
 const ORDERS: usize = 300;
 

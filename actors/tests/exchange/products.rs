@@ -17,7 +17,7 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 use tokio::time::sleep;
 
-use crate::{account, assert_audit_is_zero, order, place, reference, support::Cluster};
+use crate::exchange::{account, assert_audit_is_zero, order, place, reference, support::Cluster};
 
 const REPEAT: Result<Response, ApiError> = Err(ApiError::Refused(Refusal::ReferenceReused));
 

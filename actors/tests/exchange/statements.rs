@@ -8,7 +8,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::{Cells, ids::kind};
 
-use crate::{reference, support::Cluster, until};
+use crate::exchange::{reference, support::Cluster, until};
 
 const LINES: u64 = 400;
 

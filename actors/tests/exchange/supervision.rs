@@ -10,7 +10,9 @@ use stakehold_raft::{Cells, ids::kind};
 use tokio::time::sleep;
 use tracing::{Event, Metadata, Subscriber, field::Field, span};
 
-use crate::{account, assert_audit_is_zero, book, market, order, place, reference, support::Cluster, until, wallet};
+use crate::exchange::{
+    account, assert_audit_is_zero, book, market, order, place, reference, support::Cluster, until, wallet,
+};
 
 /// Logged by a market actor after the money has left the wallet, and before the verdict.
 const IN_MARKET: &str = "funded";

@@ -232,7 +232,7 @@ impl Cluster {
                 let group = self.nodes[&NodeId(self.leader(cell)?)].host.cell(cell)?;
                 group.propose(MetaOr::Cell(Command::Raise { format: format::NEWEST })).ok()?.await.ok()
             };
-            crate::until(self, 60, "a cell is raised", raise).await;
+            crate::exchange::until(self, 60, "a cell is raised", raise).await;
         }
     }
 

@@ -7,7 +7,7 @@ use stakehold_actors::api::{ApiError, Principal::Operator};
 use stakehold_raft::{CellId, disk::Faults};
 use tokio::time::{sleep, timeout};
 
-use crate::{support::Cluster, until};
+use crate::exchange::{support::Cluster, until};
 
 const OWN: [u8; 32] = [0xAA; 32];
 const STOLEN: [u8; 32] = [0xBB; 32];

@@ -17,7 +17,7 @@ use stakehold_actors::{
     },
 };
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, ORDER, RUNNER,
     commands::{dead_heat, definition},
     enums::view,
@@ -184,13 +184,13 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "get funds": Request::GetFunds { .. } => Request::GetFunds { account: ACCOUNT },
         "await credits": Request::AwaitCredits { .. } => Request::AwaitCredits { account: ACCOUNT, market: MARKET },
         "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
-        "payment": Request::Payment(_) => Request::Payment(crate::payments::request()),
+        "payment": Request::Payment(_) => Request::Payment(crate::golden::payments::request()),
         "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
         "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
         "cash out": Request::CashOut(_) => Request::CashOut(samples::cash_out()),
         "quote cash out": Request::QuoteCashOut { .. } =>
             Request::QuoteCashOut { account: ACCOUNT, market: MARKET, share_bp: 5_000 },
-        "sportsbook": Request::Sportsbook(_) => BookRequest::Place(crate::sportsbook::request()).into(),
+        "sportsbook": Request::Sportsbook(_) => BookRequest::Place(crate::golden::sportsbook::request()).into(),
     });
     samples.0
 }
@@ -401,12 +401,12 @@ fn response_encoding_is_stable() {
             "heartbeat": Response::Heartbeat { .. } => Response::Heartbeat { expired_at: Some(1_000) },
             "funds": Response::Funds { .. } => Response::Funds { account: account(), complete: true },
             "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
-            "payment": Response::Payment(_) => Response::Payment(Box::new(crate::payments::view())),
-            "payments": Response::Payments(_) => Response::Payments(crate::payments::page()),
+            "payment": Response::Payment(_) => Response::Payment(Box::new(crate::golden::payments::view())),
+            "payments": Response::Payments(_) => Response::Payments(crate::golden::payments::page()),
             "protection": Response::Protection(_) => Response::Protection(samples::protection()),
             "cashed out": Response::CashedOut(_) => Response::CashedOut(samples::cashed_out()),
             "cash-out quote": Response::CashOutQuote(_) => Response::CashOutQuote(samples::cash_out_quote()),
-            "sportsbook": Response::Sportsbook(_) => BookResponse::Ticket(crate::sportsbook::ticket()).into(),
+            "sportsbook": Response::Sportsbook(_) => BookResponse::Ticket(crate::golden::sportsbook::ticket()).into(),
         });
         lines.value(
             "change",

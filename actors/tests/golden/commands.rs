@@ -22,7 +22,7 @@ use stakehold_raft::{
     replica::{Ack, Batch, Delivery, Item, Origin},
 };
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, ORDER, RUNNER, admission,
     lines::{check, variants},
     place, reference, replace, samples,
@@ -153,13 +153,13 @@ fn command_encoding_is_stable() {
                 approves: true,
                 reason: "why".into(),
             })),
-            "payment": Command::Payment(_) => Command::Payment(Box::new(crate::payments::begin())),
+            "payment": Command::Payment(_) => Command::Payment(Box::new(crate::golden::payments::begin())),
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },
             "open log": Command::OpenLog { .. } => Command::OpenLog { secret: SaltSecret([7; 32]) },
             "sportsbook": Command::Sportsbook(_) =>
-                Command::Sportsbook(Box::new(BookCommand::SetTerms(crate::sportsbook::TERMS))),
+                Command::Sportsbook(Box::new(BookCommand::SetTerms(crate::golden::sportsbook::TERMS))),
         });
         let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
         lines.value("reopen log", &Command::Admin(Box::new(reopen)));

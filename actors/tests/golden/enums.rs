@@ -19,7 +19,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::CellId;
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, ORDER, RUNNER,
     commands::dead_heat,
     lines::{check, variants},

@@ -8,7 +8,7 @@ use stakehold_actors::domain::{
     types::{AccountId, Minor, Refusal},
 };
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, admission,
     lines::{check, variants},
     place, replace,

@@ -17,7 +17,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};
 
-use crate::{
+use crate::golden::{
     ACCOUNT,
     lines::{check, variants},
     reference,

@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
     types::{Minor, Side},
 };
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, ORDER, RUNNER,
     enums::view,
     lines::{check, variants},
@@ -61,7 +61,7 @@ fn record_encoding_is_stable() {
                     market: None,
                     staff: None,
                     amount: Some(Minor(900)),
-                    reference: Some(crate::reference("deposit-1")),
+                    reference: Some(crate::golden::reference("deposit-1")),
                     detail: String::new(),
                 },
                 outcome: ActOutcome::Done,
@@ -79,10 +79,10 @@ fn record_encoding_is_stable() {
                 account: ACCOUNT,
                 kind: PaymentKind::Withdrawal,
                 amount: Minor(900),
-                reference: crate::reference("withdraw-1"),
+                reference: crate::golden::reference("withdraw-1"),
             },
             "cash out": Record::CashOut(_) => Record::CashOut(samples::cash_out_record()),
-            "ticket": Record::Ticket(_) => Record::Ticket(Box::new(crate::sportsbook::ticket())),
+            "ticket": Record::Ticket(_) => Record::Ticket(Box::new(crate::golden::sportsbook::ticket())),
         });
         lines.value("details", &Sheet::Details(vec![UnsettledBet { detail: samples::detail(), rounded_off: 7 }]));
     });

@@ -24,7 +24,7 @@ use stakehold_actors::domain::{
     types::{EventId, MarketStatus, Minor, Persistence, Side},
 };
 
-use crate::{ACCOUNT, MARKET, ORDER, RUNNER, api::market, enums::view, reference};
+use crate::golden::{ACCOUNT, MARKET, ORDER, RUNNER, api::market, enums::view, reference};
 
 const RANGE: TimeRange = TimeRange { from: Some(1_000), to: Some(2_000) };
 const FLAGS: MarketFlags =
@@ -246,7 +246,7 @@ pub const SET_LIMIT: ProtectionChange = ProtectionChange::SetLimit { key: LIMIT,
 pub fn protection() -> ProtectionView {
     let pending = Some(PendingIncrease { amount: Some(Minor(9_500)), requested: 300 });
     ProtectionView {
-        account: crate::ACCOUNT,
+        account: crate::golden::ACCOUNT,
         limits: vec![LimitView { key: LIMIT, amount: Minor(9_000), used: Minor(700), pending }],
         time_out_ends: Some(400),
         exclusion: Some(Exclusion { term_ends: 500, ends: Some(600) }),
@@ -256,12 +256,12 @@ pub fn protection() -> ProtectionView {
 pub fn case() -> Box<Case> {
     let finding = Finding {
         rule: Rule::LateBetting,
-        subject: Subject::Account(crate::ACCOUNT),
+        subject: Subject::Account(crate::golden::ACCOUNT),
         at: 300,
         summary: "late".into(),
         figures: vec![Figure { name: "score".into(), value: "13".into(), threshold: Some("12".into()) }],
         leaves: vec![(stakehold_raft::CellId(37), 9)],
-        related: vec![crate::ACCOUNT],
+        related: vec![crate::golden::ACCOUNT],
         hold: true,
     };
     let review = Some((Review { confirms: true, reviewer: Actor::Operator, note: "seen".into() }, 500));

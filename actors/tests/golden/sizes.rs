@@ -16,7 +16,7 @@ use stakehold_raft::{
     replica::{Applied, Batch, Item, Origin, Outcome, Replica},
 };
 
-use crate::reference;
+use crate::golden::reference;
 
 /// More accounts than fit in one message or in two settlement steps.
 const MANY: usize = 1_100;

@@ -22,7 +22,7 @@ use stakehold_raft::{
     replica::{Applied, Batch, Item, Origin, Outcome, Replica},
 };
 
-use crate::{commands::definition, lines::check, reference};
+use crate::golden::{commands::definition, lines::check, reference};
 
 type Node = WithMeta<Cell>;
 type Items = Vec<Item<MetaOr<MetaCommand, Command>>>;

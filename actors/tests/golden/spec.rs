@@ -5,7 +5,7 @@ use stakehold_actors::{
     domain::{batch::Amendments, types::Reference},
 };
 
-use crate::{ACCOUNT, MARKET, ORDER, api::requests, commands::definition, samples::amendments};
+use crate::golden::{ACCOUNT, MARKET, ORDER, api::requests, commands::definition, samples::amendments};
 
 /// Further samples of the requests whose spec depends on their fields.
 fn edge_cases() -> [(&'static str, Request); 8] {

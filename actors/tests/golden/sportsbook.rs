@@ -14,7 +14,7 @@ use stakehold_actors::{
     },
 };
 
-use crate::{
+use crate::golden::{
     ACCOUNT, MARKET, RUNNER,
     lines::{check, variants},
     reference,

@@ -4,9 +4,11 @@
 //! - [`run`]: parses the arguments and dispatches.
 //! - [`commands`]: one module per subcommand.
 //! - [`config_paths`]: resolves relative paths given in flags and environment variables.
+//! - [`groups`]: groups the commands in `--help`.
 
 pub mod commands;
 mod config_paths;
+mod groups;
 
 use std::{
     fmt::Display,
@@ -14,7 +16,7 @@ use std::{
     process::ExitCode,
 };
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use self::commands::{
     autoscale::{self, AutoscaleArgs},
@@ -49,7 +51,7 @@ use crate::{
 #[command(
     name = "stakehold",
     version,
-    max_term_width = 100,
+    max_term_width = groups::WIDTH_MAX,
     after_help = "\
 A cluster of three nodes on one machine:
   stakehold init --dir ./cluster --nodes 3
@@ -97,9 +99,22 @@ enum Command {
     Completions(CompletionsArgs),
 }
 
+const GROUPS: &groups::Groups = &[
+    ("Run a cluster", &["dev", "init", "serve", "found", "health", "autoscale"]),
+    ("Use a cluster", &["ctl", "sink"]),
+    ("Protect and recover data", &["backup", "restore", "keys", "recover-token"]),
+    ("Check integrity", &["watch", "verify", "witness", "report"]),
+    ("Test and measure", &["replay", "bench", "forecast"]),
+    ("Shell", &["completions"]),
+];
+
+fn command() -> clap::Command {
+    groups::apply(Cli::command(), GROUPS, "Options")
+}
+
 /// Parses the process's arguments and runs the subcommand.
 pub fn run() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match command().try_get_matches().and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches)) {
         Ok(cli) => cli,
         // `use_stderr` is false for --help and --version.
         Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
@@ -179,17 +194,45 @@ fn usage_error(error: &clap::Error) -> serde_json::Value {
 }
 
 #[cfg(test)]
-#[path = "../../tests/support/help.rs"]
 mod help;
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]
     fn the_command_line_is_consistent_and_every_part_has_help() {
-        help::is_complete(Cli::command());
+        help::is_complete(command());
+    }
+
+    #[test]
+    fn the_help_lists_every_command_once_under_its_heading() {
+        let mut program = command();
+        program.build();
+        let ctl = program.find_subcommand("ctl").unwrap().clone();
+        for (mut command, heading, first) in [(program, "CHECK INTEGRITY", "watch"), (ctl, "BETTING", "orders")] {
+            let text = command.render_help().to_string();
+            let list = text.lines().skip_while(|line| *line != "Commands:").skip(1);
+            let list: Vec<&str> = list.take_while(|line| line.starts_with("  ")).collect();
+            let mut listed: Vec<&str> = list.iter().filter_map(|line| line[2..].split(' ').next()).collect();
+            let at = list.iter().position(|line| line.trim() == heading).unwrap();
+            assert_eq!(listed[at + 1], first, "{text}");
+            listed.retain(|name| !name.is_empty());
+            let mut all: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
+            listed.sort_unstable();
+            all.sort_unstable();
+            assert_eq!(listed, all, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_shared_options_of_ctl_have_their_own_heading() {
+        let text =
+            command().try_get_matches_from(["stakehold", "ctl", "orders", "place", "-h"]).unwrap_err().to_string();
+        let (own, shared) = text.split_once("Shared options:").unwrap();
+        assert!(own.contains("--price") && !shared.contains("--price <"), "{text}");
+        for flag in ["--target <", "--data <", "--json ", "--reason <"] {
+            assert!(shared.contains(flag) && !own.contains(flag), "{flag}: {text}");
+        }
     }
 }

@@ -52,6 +52,7 @@ def test_a_reload_while_placing_places_one_order(slip):
     slip.expect_one_order()
 
 
+@pytest.mark.slow
 def test_a_504_shows_checking_until_the_verdict_is_known(slip):
     def lose_answer(route):
         route.fetch()
@@ -63,6 +64,7 @@ def test_a_504_shows_checking_until_the_verdict_is_known(slip):
     slip.expect_one_order()
 
 
+@pytest.mark.slow
 def test_an_old_bet_is_sent_again_only_on_request(cluster, slip):
     slip.page.route("**/orders", lambda route: route.abort())
     slip.place()
@@ -74,6 +76,7 @@ def test_an_old_bet_is_sent_again_only_on_request(cluster, slip):
     slip.expect_one_order()
 
 
+@pytest.mark.slow
 def test_killing_the_leader_during_a_bet_places_one_order(cluster, visit):
     cluster.wait_for_steady_leader()
     slip = FilledSlip(cluster, visit)
@@ -87,6 +90,7 @@ def test_killing_the_leader_during_a_bet_places_one_order(cluster, visit):
 
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+@pytest.mark.slow
 def test_prices_are_grey_while_the_own_node_is_down(cluster, slip, fault):
     page, price = slip.page, best_price(slip.page, "back")
     cluster.bet(slip.account, slip.market, "BACK", 500, 1000)

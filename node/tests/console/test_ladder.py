@@ -3,6 +3,7 @@
 import signal
 import subprocess
 
+import pytest
 from playwright.sync_api import expect
 
 from exchange import money, program, wait_for
@@ -12,6 +13,7 @@ COLUMNS = {"to_back": ".offer.back", "to_lay": ".offer.lay", "traded": ".traded"
 READ_CELLS = "cells => Object.fromEntries(cells.map(cell => [cell.parentElement.dataset.price, cell.title]))"
 
 
+@pytest.mark.slow
 def test_the_ladder_equals_the_book_after_a_replay(cluster, visit, tmp_path):
     recording = tmp_path / "recording.jsonl"
     with recording.open("w") as file:

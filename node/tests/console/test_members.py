@@ -44,6 +44,7 @@ def confirm(page, action, node):
     button(page.get_by_role("dialog"), action).click()
 
 
+@pytest.mark.slow
 def test_a_node_joins_is_drained_and_leaves(dev, visit, join, inspect):
     page = visit(dev, "/operator/members")
     button(page, "Decommission n3").click()
@@ -90,6 +91,7 @@ def test_moves_are_shown_with_their_stages(dev, visit, inspect):
     inspect(page, "moves")
 
 
+@pytest.mark.slow
 def test_an_edge_has_no_cells_on_the_other_screens(dev, visit, join):
     page = visit(dev, "/operator/members")
     edge = join("paris", new_token(page, "edge"), "--edge")

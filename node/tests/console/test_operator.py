@@ -4,6 +4,7 @@ import re
 import signal
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from exchange import money, wait_for
@@ -170,6 +171,7 @@ def test_the_matrix_names_troubles_among_many_cells(cluster, visit):
     expect(rows(page, "Files by key")).to_have_text(["n1Not encrypted Old7", "n10123456789abcdef 7"])
 
 
+@pytest.mark.slow
 def test_health_is_claimed_only_while_it_is_known(cluster, visit):
     health = visit(cluster, "/operator/overview").locator(".health")
     expect(health).to_contain_text("healthy: 3 of 3 nodes up")
@@ -180,6 +182,7 @@ def test_health_is_claimed_only_while_it_is_known(cluster, visit):
     cluster.kill(1)
 
 
+@pytest.mark.slow
 def test_dev_stops_and_starts_nodes(dev, visit):
     page = visit(dev, "/operator/nodes")
     button(page, "Stop n2").click()
@@ -198,6 +201,7 @@ def test_dev_stops_and_starts_nodes(dev, visit):
     expect(page.locator(".health")).to_contain_text("3 of 3 nodes up")
 
 
+@pytest.mark.slow
 def test_a_calendar_entry_raises_the_desired_nodes(cluster, visit):
     page = visit(cluster, "/operator/forecast")
     expect(tile(page, "Desired storage nodes")).to_have_text("3")

@@ -3,6 +3,7 @@
 import random
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from exchange import money, wait_for
@@ -59,6 +60,7 @@ def test_the_ladders_follow_the_virtual_offers_of_the_api(cluster, visit):
     assert marked > 50
 
 
+@pytest.mark.slow
 def test_bets_at_the_starting_price_wait_and_are_reconciled(cluster, visit):
     operator = visit(cluster, "/operator/markets")
     market = create_market(operator, "SP betting")

@@ -23,6 +23,7 @@ def page(cluster, new_page):
     return page
 
 
+@pytest.mark.slow
 def test_every_operation_has_its_parameters_and_errors(page, document):
     for path, methods in document["paths"].items():
         for operation in methods.values():

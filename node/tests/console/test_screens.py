@@ -113,6 +113,7 @@ def test_the_demo_takes_a_yankee_on_accessible_screens(dev, visit, inspect):
 
 
 @pytest.mark.parametrize("view", ["", "/ladder"])
+@pytest.mark.slow
 def test_the_virtual_offers_of_the_demo_are_accessible(dev, visit, inspect, view):
     game = next(row for row in dev.get("/markets", statuses="open")["markets"] if row["flags"]["cross_matching"])
     page = visit(dev, f"/markets/{game['market']}{view}", dev.accounts[0])
@@ -120,6 +121,7 @@ def test_the_virtual_offers_of_the_demo_are_accessible(dev, visit, inspect, view
     inspect(page, "virtual" + view.replace("/", "-"))
 
 
+@pytest.mark.slow
 def test_the_starting_prices_of_the_demo_are_accessible(dev, visit, inspect):
     races = [row for row in dev.get("/markets", statuses="open")["markets"] if row["flags"]["starting_price"]]
     path = f"/markets/{max(races, key=lambda race: race.get('market_time', 0))['market']}"

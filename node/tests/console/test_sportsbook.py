@@ -117,6 +117,7 @@ def test_a_refusal_marks_its_leg_and_a_lost_answer_places_one_ticket(house, visi
     assert len(set(references)) == 1
 
 
+@pytest.mark.slow
 def test_staff_set_the_terms_offer_a_race_and_see_the_risk_of_an_each_way_ticket(house, visit):
     account, (win, _) = house.new_account(), race(house)
     staff = visit(house, "/operator/sportsbook", house.new_staff("bookmaker", "trader", "risk"))

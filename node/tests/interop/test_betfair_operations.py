@@ -316,6 +316,7 @@ def test_a_session_alone_can_only_manage_keys(post):
     assert [app["appName"] for app in account("getDeveloperAppKeys")] == ["test", "new"]
 
 
+@pytest.mark.slow
 def test_silence_ends_a_connection_and_trips_the_heartbeat(cluster, betfair, ada, post):
     def heartbeat(seconds):
         call = {"method": "HeartbeatAPING/v1.0/heartbeat", "params": {"preferredTimeoutSeconds": seconds}}
@@ -336,6 +337,7 @@ def test_silence_ends_a_connection_and_trips_the_heartbeat(cluster, betfair, ada
     assert (heartbeat(999), heartbeat(0)) == (("CANCELLATION_REQUEST_SUBMITTED", 300), ("NONE", 0))
 
 
+@pytest.mark.slow
 def test_the_printed_snippet_works_after_restarts(cluster, betfair, tmp_path, capsys):
     command, users = [cluster.program, "dev", "--data", tmp_path, "--http-port", "0", "--quic-port", "0"], []
     for _ in range(2):
@@ -357,6 +359,7 @@ def test_the_printed_snippet_works_after_restarts(cluster, betfair, tmp_path, ca
     assert users[0] == users[1]
 
 
+@pytest.mark.slow
 def test_bench_places_and_finds_its_bets(cluster):
     load = ["--mode", "api", "--wallets", "3", "--markets", "2", "--clients", "3", "--batch", "2", "--warm-up", "0"]
     for command in cluster.command("bench"), [cluster.program, "bench", "--embedded"]:

@@ -134,6 +134,7 @@ def test_a_wildcard_receives_later_markets(cluster, betfair):
     assert [change["img"] for change in message["mc"] if change["id"] == name] == [True]
 
 
+@pytest.mark.slow
 def test_an_update_waits_for_its_answer_but_another_orders_does_not(cluster, betfair):
     """The batch's first order is accepted at once. Its answer waits for the second, which is in a bet delay."""
     market, delayed, client = cluster.new_market(), cluster.new_market(), betfair.client()
@@ -160,6 +161,7 @@ def test_an_update_waits_for_its_answer_but_another_orders_does_not(cluster, bet
         pytest.param(b'{"op":"marketSubscription","id":1}\r\n', "NOT_AUTHORIZED", id="unauthenticated"),
     ],
 )
+@pytest.mark.slow
 def test_the_error_for_bad_input_arrives_before_the_close(betfair, data, code):
     connection = betfair.connect()
     connection.socket.sendall(data)

@@ -131,6 +131,7 @@ def test_the_topic_equals_the_stream_after_20_kills_under_load(cluster, kafka):
         assert assert_topic_equals_stream(cluster, kafka, sink) <= cluster.cells
 
 
+@pytest.mark.slow
 def test_it_outlasts_an_outage_of_all_brokers_and_exits_cleanly_on_sigterm(cluster, kafka):
     with running_sink(cluster, kafka) as sink:
         wait_for_log(sink, "copying events")

@@ -135,6 +135,7 @@ def test_a_client_cannot_force_a_trace(nodes, collector):
     assert all(span.trace_id.hex() != forced for _, span in collector.spans)
 
 
+@pytest.mark.slow
 def test_a_hung_collector_fails_no_call_and_its_records_are_counted(nodes, collector):
     (account, _), market = nodes.new_account(), nodes.new_market()
 

@@ -4,10 +4,13 @@ import subprocess
 from itertools import islice
 from threading import Timer
 
+import pytest
+
 # Longer than the default read timeout of httpx, 5 s.
 IDLE_S = 7
 
 
+@pytest.mark.slow
 def test_the_event_stream_survives_idleness_and_resumes_on_another_node(cluster):
     (account, token), market = cluster.new_account(), cluster.new_market()
     cluster.bet(cluster.new_account()[0], market, "LAY", 5000)

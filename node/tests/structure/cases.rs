@@ -99,24 +99,25 @@ fn each_ban_applies_only_to_its_files() {
 #[test]
 fn layers_allow_only_downward_imports() {
     for (krate, module, code, expected) in [
-        ("node", "cli", "use crate::{cli::a, server, sys::files};", None),
-        ("node", "sys::files", "use super::cli; use self::tools::A; pub(in crate::sys) struct B;", None),
-        ("node", "sys", "#[cfg(test)] use crate::cli;", None),
-        ("node", "config", "use crate::server::mesh::Limits;", Some("higher layer")),
-        ("node", "sys::files", "use self::super::super::config;", Some("higher layer")),
-        ("node", "sys", "use crate as root; m!(root::cli::run());", Some("higher layer")),
-        ("node", "client", "use crate::server;", Some("same layer")),
-        ("node", "server", "type A = super::client::Target;", Some("same layer")),
-        ("node", "frontend::http", "use super::service::Api;", None),
-        ("node", "frontend::http", "use super::quic;", Some("same layer")),
-        ("node", "frontend::quic", "use crate::frontend::http;", Some("same layer")),
-        ("node", "frontend::service", "use super::http;", Some("higher layer")),
-        ("node", "frontend::service", "use super::quic;", Some("higher layer")),
-        ("node", "cli", "use crate::files;", Some("bypasses")),
-        ("node", "cli", "use crate::*;", Some("bypasses")),
-        ("node", "cli", "use crate::compat::files;", Some("higher layer")),
-        ("node", "unlisted", "", Some("no layer")),
-        ("node", "frontend::unlisted", "", Some("no layer")),
+        ("node/common", "client", "use crate::{client::a, protocol, sys::files};", None),
+        ("node/common", "sys::files", "use super::client; use self::config::A; pub(in crate::sys) struct B;", None),
+        ("node/common", "sys", "#[cfg(test)] use crate::client;", None),
+        ("node/common", "sys", "#[cfg(any(test, feature = \"test-util\"))] use crate::client;", None),
+        ("node/common", "config", "use crate::protocol::frames::ALPN;", Some("higher layer")),
+        ("node/common", "sys::files", "use self::super::super::config;", Some("higher layer")),
+        ("node/common", "sys", "use crate as root; m!(root::client::run());", Some("higher layer")),
+        ("node/common", "client", "use crate::fake_books;", Some("same layer")),
+        ("node/common", "auth", "type A = super::sys::Target;", Some("same layer")),
+        ("node/common", "client", "use crate::files;", Some("bypasses")),
+        ("node/common", "client", "use crate::*;", Some("bypasses")),
+        ("node/common", "unlisted", "", Some("no layer")),
+        ("node/server", "frontend::http", "use super::service::Api; use crate::config;", None),
+        ("node/server", "frontend::http", "use super::quic;", Some("same layer")),
+        ("node/server", "frontend::quic", "use crate::frontend::http;", Some("same layer")),
+        ("node/server", "frontend::service", "use super::http;", Some("higher layer")),
+        ("node/server", "frontend::service", "use super::quic;", Some("higher layer")),
+        ("node/server", "frontend::service", "use crate::server;", Some("higher layer")),
+        ("node/server", "frontend::unlisted", "", Some("no layer")),
         ("actors", "shell", "pub use self::exchange::Exchange;", None),
         ("actors", "shell::leader", "use super::router; use crate::{api, domain};", None),
         ("actors", "shell::router", "use super::leader;", Some("higher layer")),
@@ -153,4 +154,15 @@ fn an_upward_dependency_is_found() {
     for (line, expected) in [("stakehold-raft.workspace = true", 0), ("stakehold = { path = \"../node\" }", 1)] {
         assert_eq!(check_dependencies("actors", line, &["stakehold-raft"]).len(), expected, "{line}");
     }
+}
+
+#[test]
+fn public_paths_follow_re_exports_and_skip_what_is_hidden() {
+    let inner = "pub mod a { pub fn f() {} pub(crate) fn g() {} #[doc(hidden)] pub struct H; mod b { pub struct I; } }";
+    let outer =
+        "pub use inner::a; mod room { pub mod m { pub const C: u8 = 0; } } mod compat { pub use super::room::m; }
+                 pub use self::compat::*; #[doc(hidden)] pub mod hidden { pub struct J; }";
+    let crates =
+        Crates([("inner", inner), ("outer", outer)].map(|(name, text)| (name, parse("src/lib.rs", text))).into());
+    assert_eq!(Vec::from_iter(crates.public_paths("outer")), ["outer::a", "outer::a::f", "outer::m", "outer::m::C"]);
 }

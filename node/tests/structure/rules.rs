@@ -47,7 +47,7 @@ impl Layers {
             let file = module.file.display();
             let Some(from) = child_of(parent, &module.path) else { continue };
             let Some(own_row) = self.row(from) else {
-                violations.push(format!("{file}: {parent}::{from} is in no layer; add it to tests/structure.rs"));
+                violations.push(format!("{file}: {parent}::{from} is in no layer; add it to tests/structure/main.rs"));
                 continue;
             };
             let used: BTreeSet<&str> = module.uses.iter().filter_map(|path| child_of(parent, path)).collect();

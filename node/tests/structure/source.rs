@@ -11,7 +11,7 @@ use std::{
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::{
-    Attribute, Expr, ExprLit, Item, Lit, Meta, Token, UseTree,
+    Attribute, Expr, ExprLit, Item, Lit, Meta, Token, UseTree, Visibility,
     ext::IdentExt as _,
     punctuated::Punctuated,
     visit::{self, Visit},
@@ -27,14 +27,16 @@ pub struct Module {
     /// Every path in the module, with `self`, `super` and imports resolved. A glob import ends in `::*`.
     pub uses: BTreeSet<String>,
     pub imports: Vec<Import>,
+    /// What the module declares or re-exports as `pub` without hiding it. An item that is no module has an empty path.
+    pub exports: Vec<Import>,
     /// All identifiers, and the keywords `async` and `await`.
     words: BTreeSet<String>,
 }
 
 /// `use path as name`. A glob has the name `*`.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Import {
-    path: String,
+    pub path: String,
     pub name: String,
 }
 
@@ -131,7 +133,27 @@ impl Collector {
 
     fn visit_text(&mut self, text: &str) {
         let file = syn::parse_file(text).unwrap_or_else(|error| panic!("{}: {error}", self.module.file.display()));
-        self.visit_file(&file);
+        file.attrs.iter().for_each(|attribute| self.visit_attribute(attribute));
+        self.visit_items(&file.items);
+    }
+
+    fn visit_items(&mut self, items: &[Item]) {
+        for item in items {
+            let known = self.module.imports.len();
+            self.visit_item(item);
+            let Some((attributes, Visibility::Public(_), name)) = declaration(item) else { continue };
+            if attributes.iter().any(|attribute| is_hidden(attribute) || is_test_only(&attribute.meta)) {
+                continue;
+            }
+            let Module { imports, exports, .. } = &mut self.module;
+            match name.map(|name| name.unraw().to_string()) {
+                Some(name) if matches!(item, Item::Mod(_)) => {
+                    exports.push(Import { path: format!("self::{name}"), name })
+                }
+                Some(name) => exports.push(Import { path: String::new(), name }),
+                None => exports.extend_from_slice(&imports[known..]),
+            }
+        }
     }
 
     fn finish(mut self) -> Vec<Module> {
@@ -220,7 +242,7 @@ impl Visit<'_> for Collector {
         let path = format!("{}::{}", self.module.path, item.ident.unraw());
         let mut collector = Collector::new(file.clone(), path, directory, self.tests);
         match &item.content {
-            Some((_, items)) => items.iter().for_each(|item| collector.visit_item(item)),
+            Some((_, items)) => collector.visit_items(items),
             None => collector.visit_text(&read(&file)),
         }
         self.submodules.extend(collector.finish());
@@ -307,12 +329,39 @@ fn is_punct(token: &TokenTree, character: char) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
 }
 
-/// Matches `test`, `cfg(test)` and `cfg(all(test, ...))`.
+/// An item's attributes, visibility and name. A `use` has no name.
+fn declaration(item: &Item) -> Option<(&[Attribute], &Visibility, Option<&syn::Ident>)> {
+    Some(match item {
+        Item::Const(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Enum(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Fn(item) => (&item.attrs, &item.vis, Some(&item.sig.ident)),
+        Item::Mod(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Static(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Struct(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Trait(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Type(item) => (&item.attrs, &item.vis, Some(&item.ident)),
+        Item::Use(item) => (&item.attrs, &item.vis, None),
+        _ => return None,
+    })
+}
+
+fn is_hidden(attribute: &Attribute) -> bool {
+    attribute.path().is_ident("doc") && attribute.parse_args::<syn::Ident>().is_ok_and(|word| word == "hidden")
+}
+
+/// Matches `test`, `cfg(test)` and `cfg(all(test, ...))`, and the feature `test-util` in place of `test`.
 fn is_test_only(meta: &Meta) -> bool {
     match meta {
         Meta::List(list) if list.path.is_ident("cfg") || list.path.is_ident("all") => {
             let conditions = list.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated);
             conditions.is_ok_and(|conditions| conditions.iter().any(is_test_only))
+        }
+        Meta::List(list) if list.path.is_ident("any") => {
+            let conditions = list.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated);
+            conditions.is_ok_and(|conditions| conditions.iter().all(is_test_only))
+        }
+        Meta::NameValue(pair) if pair.path.is_ident("feature") => {
+            matches!(&pair.value, Expr::Lit(ExprLit { lit: Lit::Str(name), .. }) if name.value() == "test-util")
         }
         other => other.path().is_ident("test"),
     }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 
 use super::{
-    BLOCK, SnapshotError, SnapshotMeta, SnapshotStore, failed,
+    SnapshotError, SnapshotMeta, SnapshotStore, failed,
     header::{Header, body_at},
     pieces::Pieces,
 };
@@ -47,7 +47,7 @@ impl Writer {
         self.hasher.update(&chunk);
         let offset = self.body_at + self.written;
         self.written += chunk.len() as u64;
-        let sync = self.written - self.synced >= limit!(SYNC_INTERVAL_BYTES, miniature = 2 * BLOCK);
+        let sync = self.written - self.synced >= limit!(SYNC_INTERVAL_BYTES, miniature = 2 * super::BLOCK);
         self.store.disk.write(&self.file, offset, chunk, sync).await.map_err(failed(&self.file))?;
         if sync {
             self.synced = self.written;

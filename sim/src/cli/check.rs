@@ -19,7 +19,7 @@ use crate::cluster::history::History;
 #[derive(Debug, Args)]
 pub struct CheckArgs {
     /// The history file. Each line is `[invoked, returned, request, answer]`, with times in microseconds and a null
-    /// answer if none arrived. `CRASH_HISTORY=FILE cargo test -p stakehold --test crash` writes one.
+    /// answer if none arrived. `CRASH_HISTORY=FILE cargo test -p stakehold --test process crash` writes one.
     history: PathBuf,
 }
 

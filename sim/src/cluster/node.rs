@@ -15,7 +15,6 @@ use std::{
 
 use bytes::Bytes;
 use futures::FutureExt;
-use stakehold::server::kernel::{Kernel, Record};
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
@@ -24,7 +23,10 @@ use stakehold_actors::{
         statement::Filing,
         types::{AccountId, MarketId},
     },
-    shell::{Exchange, FeedEvent, Limits},
+    shell::{
+        Exchange, FeedEvent, Limits,
+        kernel::{Kernel, Record},
+    },
 };
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,

@@ -53,8 +53,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold::server::kernel::Record;
-use stakehold_actors::shell::Limits;
+use stakehold_actors::shell::{Limits, kernel::Record};
 use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement::Placement};
 use xxhash_rust::xxh3::xxh3_64;
 

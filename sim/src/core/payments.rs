@@ -5,10 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use stakehold::{
-    protocol::payments::generic::{Record, Status},
-    tools::fake_provider::Books,
-};
 use stakehold_actors::domain::{
     command::{Command, Verdict},
     ledger::Account,
@@ -16,6 +12,10 @@ use stakehold_actors::domain::{
         Currency, Flow, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Step,
     },
     types::Minor,
+};
+use stakehold_common::{
+    fake_books::Books,
+    protocol::payments::generic::{Record, Status},
 };
 use stakehold_raft::replica::{Item, Outcome};
 

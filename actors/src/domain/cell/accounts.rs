@@ -5,19 +5,23 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::Direction,
+    archive::statement::LineKind,
     command::Verdict,
-    content::content,
     format,
-    ledger::Account,
-    payments::Flow,
+    money::{
+        ledger::Account,
+        payments::Flow,
+        wallet::{MAX_BALANCE, MAX_NAME},
+    },
+    oversight::admin::Direction,
+    reads::views::WalletReceipt,
     records::{PaymentKind, Record},
-    references::{Key, Known, Refused, Stored},
-    settlement::BASIS_POINTS,
-    statement::LineKind,
+    retries::{
+        content::content,
+        references::{Key, Known, Refused, Stored},
+    },
+    trading::settlement::BASIS_POINTS,
     types::{AccountId, Minor, Reference, Refusal},
-    views::WalletReceipt,
-    wallet::{MAX_BALANCE, MAX_NAME},
 };
 
 /// Input to the content hash. The variant distinguishes different commands that use the same reference.

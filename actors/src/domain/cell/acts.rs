@@ -6,13 +6,12 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     command::{Command, Verdict},
-    content::ANY_CONTENT,
     format,
-    payments::{Flow, NewPayment, PaymentCommand},
+    money::payments::{Flow, NewPayment, PaymentCommand},
+    oversight::admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     records::Record,
-    references::Known,
+    retries::{content::ANY_CONTENT, references::Known},
     types::{AccountId, Minor, Refusal},
 };
 

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::{
-        AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Staff, StaffId, StaffView, Standing,
-    },
     command::Message,
     format,
-    login::Holder,
+    oversight::{
+        admin::{
+            AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Staff, StaffId, StaffView, Standing,
+        },
+        login::Holder,
+    },
     types::{AccountId, Refusal},
 };
 

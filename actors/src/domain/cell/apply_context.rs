@@ -10,13 +10,13 @@ use stakehold_raft::{CellId, Out, limit, machine::Stamp, reached};
 
 use super::Cell;
 use crate::domain::{
+    archive::statement::LineKind,
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
-    funding::Funding,
-    ledger::{Account, Posting},
     market::{Changes, Market, MarketAccount},
-    statement::LineKind,
+    money::ledger::{Account, Posting},
+    ordering::funding::Funding,
+    reads::views::{Few, MarketDelta},
     types::{AccountId, MarketId, Minor},
-    views::{Few, MarketDelta},
 };
 
 /// Maximum number of lines per message.

@@ -12,14 +12,16 @@ use super::{
     lifecycle::Call,
 };
 use crate::domain::{
-    admin::{
+    command::{Command, Verdict},
+    ordering::deadlines::Deadline,
+    oversight::admin::{
         APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Deed, Direction,
         Role, UNOPPOSED_MS,
     },
-    command::{Command, Verdict},
-    content::{ANY_CONTENT, content},
-    deadlines::Deadline,
-    references::{Known, Stored},
+    retries::{
+        content::{ANY_CONTENT, content},
+        references::{Known, Stored},
+    },
     types::{AccountId, MarketId, Minor, Refusal},
 };
 
@@ -47,7 +49,39 @@ impl Cell {
                     .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
                 _ => command.role(),
             },
-            _ => None,
+            // Those that move money were decided above.
+            Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => None,
+            Command::CreateAccount { .. }
+            | Command::SetCap { .. }
+            | Command::SetDiscount { .. }
+            | Command::Fund(_)
+            | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::CancelEverywhere { .. }
+            | Command::CreateMarket { .. }
+            | Command::CreateMarketWith { .. }
+            | Command::PutEvent { .. }
+            | Command::UpdateMarket { .. }
+            | Command::Open { .. }
+            | Command::Suspend { .. }
+            | Command::TurnInPlay { .. }
+            | Command::Reconcile { .. }
+            | Command::Finalise { .. }
+            | Command::Execute { .. }
+            | Command::Amend(_)
+            | Command::Cancel { .. }
+            | Command::CancelAll { .. }
+            | Command::SetPersistence { .. }
+            | Command::Marker { .. }
+            | Command::Raise { .. }
+            | Command::TrimJournal { .. }
+            | Command::Login(_)
+            | Command::By(_)
+            | Command::Decide(_)
+            | Command::Protect { .. }
+            | Command::OpenCase { .. }
+            | Command::OpenLog { .. }
+            | Command::Sportsbook(_) => None,
         }
     }
 

@@ -10,14 +10,16 @@ use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, apply_context::ApplyContext, filing::FilingState};
 use crate::domain::{
+    archive::{
+        filed_details::DetailTree,
+        filed_orders::{Filer, Search},
+    },
     command::Verdict,
-    deadlines::Deadline,
-    filed_details::DetailTree,
-    filed_orders::{Filer, Search},
     format,
     market::Market,
+    ordering::deadlines::Deadline,
+    reads::views::OrdersPage,
     types::{AccountId, MarketId, MarketResult, OrderId, OrderView, Refusal},
-    views::OrdersPage,
 };
 
 /// A market's progress from settlement to the archive.

@@ -12,7 +12,7 @@ use stakehold_raft::{CellId, reached};
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{AuditPart, Effect, Message},
-    ledger::{Checkpoint, Totals},
+    money::ledger::{Checkpoint, Totals},
     records::Record,
     sportsbook::HouseTotals,
 };

@@ -5,10 +5,12 @@
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal, CHANGES_MAX, check_count},
     command::{Action, Instruction, Verdict},
-    content::content,
-    references::{Key, Known, Stored},
+    ordering::batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal, CHANGES_MAX, check_count},
+    retries::{
+        content::content,
+        references::{Key, Known, Stored},
+    },
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
 };
 

@@ -9,10 +9,12 @@ use super::{
 };
 use crate::domain::{
     command::{Action, Effect, OrderKey, Verdict, WhichOrder},
-    content::ANY_CONTENT,
-    interruptions::Interruption,
     market::Changes,
-    references::{Key, Refused},
+    ordering::interruptions::Interruption,
+    retries::{
+        content::ANY_CONTENT,
+        references::{Key, Refused},
+    },
     types::{AccountId, MarketId, Minor, OrderId, Refusal},
 };
 

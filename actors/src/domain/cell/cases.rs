@@ -1,4 +1,4 @@
-//! Opens and reviews [cases](crate::domain::cases), and holds withdrawals.
+//! Opens and reviews [cases](crate::domain::oversight::cases), and holds withdrawals.
 
 use std::sync::Arc;
 
@@ -6,10 +6,12 @@ use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
-    admin::Actor,
-    cases::{Case, CaseId, CaseStatus, Finding, Review, Subject},
     command::Verdict,
     format,
+    oversight::{
+        admin::Actor,
+        cases::{Case, CaseId, CaseStatus, Finding, Review, Subject},
+    },
     records::Record,
     types::{AccountId, Minor, Refusal},
 };

@@ -11,12 +11,12 @@ use super::{
     dedup::DedupLookup,
 };
 use crate::domain::{
-    cash_out::{CashOut, CashOutRecord, CashedOut, Quote, check_share},
     command::Instruction,
-    ledger::Account,
     market::{PlaceError, Trial},
+    money::ledger::Account,
+    ordering::cash_out::{CashOut, CashOutRecord, CashedOut, Quote, check_share},
     records::Record,
-    references::{Key, Stored},
+    retries::references::{Key, Stored},
     types::{AccountId, MarketId, Minor, OrderView, Reference, Refusal},
 };
 

@@ -6,18 +6,21 @@ use stakehold_raft::{ids::kind, machine::Stamp};
 
 use super::{Cell, apply_context::ApplyContext, archive::ArchiveState, lifecycle::Call};
 use crate::domain::{
-    buckets::Keyed,
-    catalogue::{MarketRow, MarketState, MarketUpdate},
     command::Verdict,
-    content::content,
-    deadlines::Deadline,
-    events::Event,
-    filters::{EventFilter, MarketFilter},
+    containers::{
+        buckets::Keyed,
+        paging::{Paged, SCAN_MAX, above},
+    },
     format,
+    listing::{
+        catalogue::{MarketRow, MarketState, MarketUpdate},
+        events::Event,
+        filters::{EventFilter, MarketFilter},
+    },
     market::Market,
-    paging::{Paged, SCAN_MAX, above},
+    ordering::deadlines::Deadline,
     records::Record,
-    references::Stored,
+    retries::{content::content, references::Stored},
     types::{EventId, MarketId, Reference, Refusal},
 };
 

@@ -1,13 +1,13 @@
-//! Records and reads the accounts' [results](crate::domain::filed_results). A read starts a search, which the caller
+//! Records and reads the accounts' [results](crate::domain::archive::filed_results). A read starts a search, which the caller
 //! completes from the cell's history and then hands back.
 
 use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
-    cleared::{ClearedKey, ClearedMarket},
-    filed_results::{Entry, Goal, ResultSearch, Results},
-    paging::Paged,
+    archive::filed_results::{Entry, Goal, ResultSearch, Results},
+    containers::paging::Paged,
+    reads::cleared::{ClearedKey, ClearedMarket},
     types::{AccountId, MarketId},
 };
 

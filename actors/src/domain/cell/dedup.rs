@@ -11,7 +11,7 @@ use stakehold_raft::reached;
 use super::Cell;
 use crate::domain::{
     format,
-    references::{Key, Known, References, Stored},
+    retries::references::{Key, Known, References, Stored},
     types::{MarketId, Refusal},
 };
 

@@ -3,10 +3,12 @@
 
 use super::{Cell, MarketSlot};
 use crate::domain::{
-    filed_answers::{Answer, AnswerSearch, OrderExtras},
-    filed_trades::TradeSearch,
-    market_data::{HistoryQuery, TradesQuery},
-    references::{Key, References},
+    archive::{
+        filed_answers::{Answer, AnswerSearch, OrderExtras},
+        filed_trades::TradeSearch,
+    },
+    reads::market_data::{HistoryQuery, TradesQuery},
+    retries::references::{Key, References},
     types::{MarketId, OrderId},
 };
 

@@ -15,12 +15,14 @@ use stakehold_raft::{history::Place, limit, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, apply_context::ApplyContext};
 use crate::domain::{
-    deadlines::Deadline,
-    filed_details::DetailTree,
-    filed_orders::{Filer, Sheet},
-    filed_trades::{Moment, TradeFiler},
-    filed_tree::{Child, Levels, Writer},
-    references::{SortKey, Sorter},
+    archive::{
+        filed_details::DetailTree,
+        filed_orders::{Filer, Sheet},
+        filed_trades::{Moment, TradeFiler},
+        filed_tree::{Child, Levels, Writer},
+    },
+    ordering::deadlines::Deadline,
+    retries::references::{SortKey, Sorter},
     types::{MarketId, OrderId},
 };
 

@@ -5,12 +5,11 @@ use stakehold_raft::reached;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
+    archive::statement::LineKind,
     command::{CollectLine, CreditLine, Fund, Funded, Message, Verdict},
     format,
-    ledger::Account,
-    statement::LineKind,
+    money::{ledger::Account, wallet::MAX_BALANCE},
     types::{AccountId, MarketId, Minor, Refusal},
-    wallet::MAX_BALANCE,
 };
 
 impl Cell {

@@ -10,11 +10,10 @@ use stakehold_raft::{machine::Stamp, reached};
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Effect, Message, Verdict},
-    deadlines::Deadline,
     format,
-    interruptions::Interruption,
+    money::wallet::Heartbeat,
+    ordering::{deadlines::Deadline, interruptions::Interruption},
     types::{AccountId, MarketId, Refusal},
-    wallet::Heartbeat,
 };
 
 /// Network and commit latency alone could trip a shorter timeout.

@@ -7,13 +7,15 @@ use stakehold_raft::{journal::Journal, machine::Stamp};
 use super::Cell;
 use crate::domain::{
     format,
-    ledger::{Account, Posting},
+    listing::validation::NAME_CHARS_MAX,
     market::Changes,
-    payments::Provider,
+    money::{
+        ledger::{Account, Posting},
+        payments::Provider,
+    },
+    reads::views::{Few, MarketView},
     records::{LINES_MAX, Record},
     types::{AccountId, MarketId, Minor},
-    validation::NAME_CHARS_MAX,
-    views::{Few, MarketView},
 };
 
 /// A volume and its last record must fit in one mesh frame, which can be set as low as 3 MiB.

@@ -12,17 +12,20 @@ use super::{
     filing::FilingState,
 };
 use crate::domain::{
-    catalogue::{Catalogue, MarketUpdate},
+    archive::filed_details::DetailTree,
     command::Verdict,
-    content::content,
-    deadlines::Deadline,
-    events::Event,
-    filed_details::DetailTree,
     format,
-    interruptions::Interruption,
+    listing::{
+        catalogue::{Catalogue, MarketUpdate},
+        events::Event,
+        options::{MarketOptions, NonRunners},
+    },
     market::{Changes, Market},
-    options::{MarketOptions, NonRunners},
-    references::{Key, Known, Stored},
+    ordering::{deadlines::Deadline, interruptions::Interruption},
+    retries::{
+        content::content,
+        references::{Key, Known, Stored},
+    },
     types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
 

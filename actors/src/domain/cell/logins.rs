@@ -1,13 +1,15 @@
-//! The cell's [logins](crate::domain::login), and their effects on accounts and on the record of acts.
+//! The cell's [logins](crate::domain::oversight::login), and their effects on accounts and on the record of acts.
 
 use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
-    admin::{ActOutcome, Deed, HOLD_MS, Standing},
     command::Verdict,
     format,
-    login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+    oversight::{
+        admin::{ActOutcome, Deed, HOLD_MS, Standing},
+        login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+    },
     records::{LoginKind, Record},
     types::Refusal,
 };

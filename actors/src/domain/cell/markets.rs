@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{MarketSlot, filing::FilingState};
-use crate::domain::{paging::above, types::MarketId};
+use crate::domain::{containers::paging::above, types::MarketId};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Markets {

@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use super::{Cell, archive::ArchiveState};
 use crate::domain::{
-    filed_details::{DetailSearch, DetailTree, Selection},
-    order_locator::MarketSearch,
+    archive::{
+        filed_details::{DetailSearch, DetailTree, Selection},
+        order_locator::MarketSearch,
+    },
     types::{MarketId, OrderId, Refusal},
 };
 

@@ -12,12 +12,14 @@ use super::{
 };
 use crate::domain::{
     command::{Action, Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
-    deadlines::Deadline,
     format,
-    funding::{MAX_PENDING_MS, Pending, max_attempts},
-    ledger::Account,
     market::{Market, PlaceError, ReplaceRequest},
-    references::{Key, Refused, Stored},
+    money::ledger::Account,
+    ordering::{
+        deadlines::Deadline,
+        funding::{MAX_PENDING_MS, Pending, max_attempts},
+    },
+    retries::references::{Key, Refused, Stored},
     types::{AccountId, MarketId, MarketStatus, Minor, OrderView, Persistence, Refusal},
 };
 

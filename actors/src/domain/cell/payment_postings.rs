@@ -1,16 +1,20 @@
-//! Moves the money of [payments](crate::domain::payments): each change posts the difference between what the old and
+//! Moves the money of [payments](crate::domain::money::payments): each change posts the difference between what the old and
 //! the new state are due.
 
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::Actor,
-    cases::{Finding, Rule, Subject},
-    ledger::Account,
-    payments::{Facts, Flow, Holder, NewPayment, Payment, Provider},
+    archive::statement::LineKind,
+    money::{
+        ledger::Account,
+        payments::{Facts, Flow, Holder, NewPayment, Payment, Provider},
+    },
+    oversight::{
+        admin::Actor,
+        cases::{Finding, Rule, Subject},
+    },
     records::{PaymentKind, Record},
-    statement::LineKind,
     types::{Minor, Reference},
 };
 

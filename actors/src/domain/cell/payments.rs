@@ -1,4 +1,4 @@
-//! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::payments).
+//! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::money::payments).
 
 use stakehold_raft::machine::Stamp;
 
@@ -8,19 +8,25 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    admin::Direction,
-    cases::{DAY_MS, Rule},
     command::Verdict,
-    content::{ANY_CONTENT, content},
+    containers::paging::Paged,
     format,
-    paging::Paged,
-    payments::{
-        Facts, Flow, Holder, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand, PaymentId, PaymentKey,
-        PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
+    money::{
+        payments::{
+            Facts, Flow, Holder, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand, PaymentId, PaymentKey,
+            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
+        },
+        wallet::MAX_BALANCE,
     },
-    references::{Key, Known, Stored},
+    oversight::{
+        admin::Direction,
+        cases::{DAY_MS, Rule},
+    },
+    retries::{
+        content::{ANY_CONTENT, content},
+        references::{Key, Known, Stored},
+    },
     types::{AccountId, Minor, Reference, Refusal},
-    wallet::MAX_BALANCE,
 };
 
 impl Cell {

@@ -1,4 +1,4 @@
-//! Prefetches the state that upcoming bets will touch; see [`prefetch`](crate::domain::prefetch).
+//! Prefetches the state that upcoming bets will touch; see [`prefetch`](crate::domain::containers::prefetch).
 
 use std::borrow::Cow;
 
@@ -8,8 +8,9 @@ use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 use super::{Cell, MarketSlot};
 use crate::domain::{
     command::{Action, Command, Instruction, Message},
-    market, prefetch,
-    references::Key,
+    containers::prefetch,
+    market,
+    retries::references::Key,
     types::{AccountId, OrderRequest},
 };
 

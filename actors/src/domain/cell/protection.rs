@@ -1,4 +1,4 @@
-//! Applies [player protection](crate::domain::protection) to the cell's wallets and orders.
+//! Applies [player protection](crate::domain::oversight::protection) to the cell's wallets and orders.
 
 use stakehold_raft::machine::Stamp;
 
@@ -6,7 +6,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{CreditKind, CreditLine, Message, Verdict},
     format,
-    protection::{ProtectionChange, ProtectionEvent, ProtectionView},
+    oversight::protection::{ProtectionChange, ProtectionEvent, ProtectionView},
     records::Record,
     types::{AccountId, MarketId, Minor, Refusal},
 };
@@ -55,7 +55,7 @@ impl Cell {
         if wallet.in_markets() + amount > cap { Err(refusal) } else { Ok(()) }
     }
 
-    /// As [`Wallet::means`](crate::domain::wallet::Wallet::means), for the refusal of a limit.
+    /// As [`Wallet::means`](crate::domain::money::wallet::Wallet::means), for the refusal of a limit.
     pub(super) fn limited_means(&self, now: Stamp, account: AccountId, market: MarketId) -> Option<Minor> {
         let (cap, _) = self.protections.cap(now, account)?;
         Some(self.wallets.get(account)?.means_under(market, cap))

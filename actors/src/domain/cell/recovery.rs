@@ -13,11 +13,15 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    admin::{HOME, StaffId},
-    content::ANY_CONTENT,
     format,
-    login::Holder,
-    references::{Key, Known, Stored},
+    oversight::{
+        admin::{HOME, StaffId},
+        login::Holder,
+    },
+    retries::{
+        content::ANY_CONTENT,
+        references::{Key, Known, Stored},
+    },
     types::{AccountId, MarketId, MarketStatus, Minor, Reference},
 };
 

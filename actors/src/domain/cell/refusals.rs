@@ -7,9 +7,9 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    deadlines::Deadline,
     format,
-    references::{References, Refused, Stored},
+    ordering::deadlines::Deadline,
+    retries::references::{References, Refused, Stored},
     types::{AccountId, MarketId},
 };
 

@@ -9,10 +9,9 @@ use super::{
 };
 use crate::domain::{
     command::{CollectKind, CreditKind, Effect, Verdict},
-    content::content,
-    deadlines::Deadline,
     format,
-    references::Stored,
+    ordering::deadlines::Deadline,
+    retries::{content::content, references::Stored},
     types::{MarketId, MarketResult, Reference, Refusal},
 };
 

@@ -43,20 +43,16 @@ use super::{
     markets::Markets,
 };
 use crate::domain::{
-    admin::AdminState,
-    buckets::Buckets,
-    filed_details::DetailTree,
+    archive::filed_details::DetailTree,
+    containers::buckets::Buckets,
     format,
-    funding::Funding,
-    ledger_log::LedgerLog,
-    login::Logins,
     market::{Changes, Market},
-    payments::Payments,
-    protection::Protections,
-    references::References,
+    money::{payments::Payments, wallet::Wallets},
+    ordering::funding::Funding,
+    oversight::{admin::AdminState, ledger_log::LedgerLog, login::Logins, protection::Protections},
+    retries::references::References,
     sportsbook::state::Sportsbook,
     types::MarketId,
-    wallet::Wallets,
 };
 
 /// Version byte of a cell in the first format, which the oldest release can read.

@@ -18,9 +18,9 @@ use stakehold_raft::CellId;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::HOME,
     command::{Message, Verdict},
     format,
+    oversight::admin::HOME,
     sportsbook::{BookCommand, BookMessage},
     types::Refusal,
 };

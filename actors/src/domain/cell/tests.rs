@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::domain::{
     command::{Admission, AuditPart, Fund, Funded, Instruction, WhichOrder},
-    ledger::Account,
+    money::ledger::Account,
     types::{MarketDefinition, MarketResult, Minor, OrderRequest, Persistence, Reference, RunnerId, Side, WinFraction},
 };
 

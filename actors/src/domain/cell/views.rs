@@ -5,15 +5,14 @@ use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
+    archive::{filed_details::Selection, statement::Page},
     command::{Action, Admission, Instruction},
-    filed_details::Selection,
-    interruptions::Interruption,
     market::Market,
-    references::Key,
-    statement::Page,
+    money::wallet::Wallet,
+    ordering::interruptions::Interruption,
+    reads::views::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
+    retries::references::Key,
     types::{AccountId, EventId, MarketId, Minor, OrderId, OrderView, Refusal},
-    views::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
-    wallet::Wallet,
 };
 
 /// What an instruction needs next.

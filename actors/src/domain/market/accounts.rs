@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{chunks::Chunks, orders::Account};
 use crate::domain::{
-    index::{Hashed, Index},
+    containers::index::{Hashed, Index},
     types::AccountId,
 };
 

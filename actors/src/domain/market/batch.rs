@@ -10,10 +10,12 @@ use super::{
     route::Offers,
 };
 use crate::domain::{
-    batch::{Batch, BatchRefusal},
-    book::OrderNo,
     format,
-    starting_price::OrderType,
+    ordering::{
+        batch::{Batch, BatchRefusal},
+        starting_price::OrderType,
+    },
+    trading::book::OrderNo,
     types::{Minor, OrderId, OrderRequest, OrderView, Refusal, Side},
 };
 

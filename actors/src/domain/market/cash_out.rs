@@ -1,4 +1,4 @@
-//! Runs a [cash-out](crate::domain::cash_out) on a copy of the market. A quote reads the copy, a refusal drops it, and
+//! Runs a [cash-out](crate::domain::ordering::cash_out) on a copy of the market. A quote reads the copy, a refusal drops it, and
 //! an accepted cash-out makes it the market.
 //!
 //! The hedges run in turn because, with cross-matching, each can take offers that a later one would have had.
@@ -14,12 +14,14 @@ use super::{
     route::{Offers, Step, Taker},
 };
 use crate::domain::{
-    book::{OrderNo, accepts},
-    cash_out::{CANCELS_MAX, CashOut, CashedOut, FILLS_MAX, HEDGES_MAX, Hedge, Quote, WHOLE_BP},
-    cross::pot,
     format,
-    ladder::Tick,
-    position::{Outcomes, liability},
+    ordering::cash_out::{CANCELS_MAX, CashOut, CashedOut, FILLS_MAX, HEDGES_MAX, Hedge, Quote, WHOLE_BP},
+    trading::{
+        book::{OrderNo, accepts},
+        cross::pot,
+        ladder::Tick,
+        position::{Outcomes, liability},
+    },
     types::{Minor, OrderId, OrderRequest, Persistence, Refusal, Side},
 };
 

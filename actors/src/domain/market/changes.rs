@@ -4,10 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::fills::FillNo;
 use crate::domain::{
-    book::OrderNo,
-    ladder::Tick,
+    reads::views::{LevelChange, Trade},
+    trading::{book::OrderNo, ladder::Tick},
     types::{AccountId, Minor, OrderId, Refusal, Side},
-    views::{LevelChange, Trade},
 };
 
 /// The output of one operation. The cell must apply and clear it before the next, which panics otherwise: unapplied

@@ -9,9 +9,7 @@ use super::{
     route::{Offers, Taker},
 };
 use crate::domain::{
-    book::OrderNo,
-    ladder::Tick,
-    position::liability,
+    trading::{book::OrderNo, ladder::Tick, position::liability},
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 

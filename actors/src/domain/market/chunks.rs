@@ -8,7 +8,7 @@ use std::{ops::Index, sync::Arc};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::domain::prefetch;
+use crate::domain::containers::prefetch;
 
 /// Entries per chunk. Balances the cost of copying a chunk against that of cloning a million entries.
 const CHUNK: usize = 64;

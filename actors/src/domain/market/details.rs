@@ -1,14 +1,14 @@
-//! Reads of an order's [details](crate::domain::order_details).
+//! Reads of an order's [details](crate::domain::ordering::order_details).
 
 use std::collections::BTreeMap;
 
 use super::Market;
 use crate::domain::{
-    bet_result::settle,
-    book::OrderNo,
-    filed_details::{Selection, UnsettledBet},
-    order_details::{LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs},
-    paging::Paged,
+    archive::filed_details::{Selection, UnsettledBet},
+    containers::paging::Paged,
+    ordering::order_details::{LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs},
+    reads::bet_result::settle,
+    trading::book::OrderNo,
     types::{MarketResult, OrderId},
 };
 

@@ -11,7 +11,7 @@ use super::{
     Market, chunks::Chunks, house::House, listing::Listing, notes::Note, orders::Fill, refs::RefTable,
     sp_orders::SpBook,
 };
-use crate::domain::{catalogue::Catalogue, types::Minor};
+use crate::domain::{listing::catalogue::Catalogue, types::Minor};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Extension {

@@ -2,8 +2,8 @@
 
 use super::Market;
 use crate::domain::{
-    ladder::Tick,
     sportsbook::{Outcome, deduction},
+    trading::ladder::Tick,
     types::{Minor, Refusal, RunnerId, Side},
 };
 

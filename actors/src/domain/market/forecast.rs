@@ -6,8 +6,7 @@
 
 use super::{Market, check::Checked, margin::MarginRule};
 use crate::domain::{
-    position::Positions,
-    reserve::Stakes,
+    trading::{position::Positions, reserve::Stakes},
     types::{AccountId, Minor, OrderRequest},
 };
 

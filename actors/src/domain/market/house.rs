@@ -9,11 +9,13 @@ use super::{
     settle::post,
 };
 use crate::domain::{
-    book::{OrderNo, opposite},
-    ladder::Tick,
-    position::{Positions, liability},
-    reserve::Stakes,
-    settlement::Shares,
+    trading::{
+        book::{OrderNo, opposite},
+        ladder::Tick,
+        position::{Positions, liability},
+        reserve::Stakes,
+        settlement::Shares,
+    },
     types::Minor,
 };
 

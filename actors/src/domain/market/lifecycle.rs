@@ -7,7 +7,7 @@ use stakehold_raft::reached;
 
 use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
 use crate::domain::{
-    order_details::LapseReason,
+    ordering::order_details::LapseReason,
     types::{MarketStatus, Persistence, Refusal},
 };
 

@@ -6,9 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Changes, Market, chunks::Chunks, orders::Fill};
 use crate::domain::{
-    catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, MarketUpdate},
-    events::Event,
-    order_details::LapseReason,
+    listing::{
+        catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, MarketUpdate},
+        events::Event,
+    },
+    ordering::order_details::LapseReason,
     types::{AccountId, MarketStatus, Persistence, Refusal, RunnerId},
 };
 

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Market;
 use crate::domain::{
-    book::OrderNo,
-    ladder::Tick,
+    trading::{book::OrderNo, ladder::Tick},
     types::{Minor, OrderId, Side},
 };
 

@@ -1,10 +1,12 @@
-//! The margin that an account needs: its exposure, or its [reserve](crate::domain::reserve) in a covered market.
+//! The margin that an account needs: its exposure, or its [reserve](crate::domain::trading::reserve) in a covered market.
 
 use super::{Market, orders::Account};
 use crate::domain::{
-    options::NonRunners,
-    position::{Outcomes, Position, Positions, cost},
-    reserve::Stakes,
+    listing::options::NonRunners,
+    trading::{
+        position::{Outcomes, Position, Positions, cost},
+        reserve::Stakes,
+    },
     types::{Minor, Side},
 };
 

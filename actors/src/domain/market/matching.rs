@@ -9,12 +9,14 @@ use super::{
     orders::{Fill, Order},
 };
 use crate::domain::{
-    book::{OrderNo, Resting},
-    ladder::Tick,
-    order_details::LapseReason,
-    position::liability,
+    ordering::order_details::LapseReason,
+    reads::views::{LevelChange, Trade},
+    trading::{
+        book::{OrderNo, Resting},
+        ladder::Tick,
+        position::liability,
+    },
     types::{Minor, Persistence},
-    views::{LevelChange, Trade},
 };
 
 /// Why unmatched size is removed from an order.

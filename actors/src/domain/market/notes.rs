@@ -9,7 +9,7 @@ use std::iter::successors;
 use serde::{Deserialize, Serialize};
 
 use super::{Market, fills::FillNo, matching::WithdrawReason, orders::Fill};
-use crate::domain::{book::OrderNo, order_details::LapseReason};
+use crate::domain::{ordering::order_details::LapseReason, trading::book::OrderNo};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Note {
@@ -121,7 +121,7 @@ impl Market {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{types::Minor, validation::TIME_MAX};
+    use crate::domain::{listing::validation::TIME_MAX, types::Minor};
 
     /// Every fill completes an order, so there is at most one per order.
     #[test]

@@ -5,11 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{check::Checked, chunks::Chunks, margin::Resize, unmatched::Unmatched};
 use crate::domain::{
-    book::{Book, OrderNo, Slot},
-    ladder::Tick,
-    position::Positions,
-    reserve::Stakes,
-    starting_price::OrderType,
+    ordering::starting_price::OrderType,
+    trading::{
+        book::{Book, OrderNo, Slot},
+        ladder::Tick,
+        position::Positions,
+        reserve::Stakes,
+    },
     types::{AccountId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 

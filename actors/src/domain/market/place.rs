@@ -9,7 +9,7 @@ use super::{
     orders::{Flags, HOUSE, Order},
 };
 use crate::domain::{
-    book::OrderNo,
+    trading::book::OrderNo,
     types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Side},
 };
 

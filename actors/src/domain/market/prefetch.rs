@@ -1,7 +1,11 @@
-//! Prefetches the market state that an order will touch; see [`prefetch`](crate::domain::prefetch).
+//! Prefetches the market state that an order will touch; see [`prefetch`](crate::domain::containers::prefetch).
 
 use super::{Market, orders::Runner};
-use crate::domain::{book::OrderNo, ladder::Tick, prefetch, types::OrderRequest};
+use crate::domain::{
+    containers::prefetch,
+    trading::{book::OrderNo, ladder::Tick},
+    types::OrderRequest,
+};
 
 /// Length of the pointer chain from a market to the account of the first matching order.
 pub const PREFETCH_DEPTH: u8 = 6;

@@ -1,4 +1,4 @@
-//! Reconciliation: one [auction](crate::domain::auction) per runner, each in a step of its own, matches the
+//! Reconciliation: one [auction](crate::domain::trading::auction) per runner, each in a step of its own, matches the
 //! [waiting orders](super::sp_orders) with each other and with the book.
 
 use std::collections::BTreeMap;
@@ -7,11 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use super::{Changes, Market, fills::FillNo, matching::WithdrawReason, orders::Fill};
 use crate::domain::{
-    auction::lay_stake,
-    book::{OrderNo, opposite},
-    ladder::Tick,
-    order_details::LapseReason,
-    starting_price::{Reconciliation, RunnerSp, SpTerms},
+    ordering::{
+        order_details::LapseReason,
+        starting_price::{Reconciliation, RunnerSp, SpTerms},
+    },
+    trading::{
+        auction::lay_stake,
+        book::{OrderNo, opposite},
+        ladder::Tick,
+    },
     types::{MarketStatus, Minor, Persistence, Refusal, RunnerId, Side},
 };
 

@@ -5,9 +5,9 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Market, chunks::Chunks};
 use crate::domain::{
-    book::OrderNo,
-    index::{Hashed, Index},
-    order_details::{OrderRefs, STRATEGY_REF_MAX},
+    containers::index::{Hashed, Index},
+    ordering::order_details::{OrderRefs, STRATEGY_REF_MAX},
+    trading::book::OrderNo,
     types::Reference,
 };
 

@@ -6,10 +6,12 @@ use stakehold_raft::reached;
 use super::{Changes, Market, matching::WithdrawReason, orders::Flags};
 use crate::domain::{
     format,
-    options::NonRunners,
-    order_details::LapseReason,
-    position::liability,
-    settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_place_price, reduced_price},
+    listing::options::NonRunners,
+    ordering::order_details::LapseReason,
+    trading::{
+        position::liability,
+        settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_place_price, reduced_price},
+    },
     types::{MarketStatus, Minor, Refusal, RunnerId, Side},
 };
 

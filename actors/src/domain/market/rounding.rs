@@ -10,7 +10,7 @@ use super::{
 };
 use crate::domain::{
     format,
-    ladder::Tick,
+    trading::ladder::Tick,
     types::{AccountId, Minor, OrderId, OrderRequest, Refusal, Side},
 };
 

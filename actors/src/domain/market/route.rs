@@ -1,11 +1,13 @@
-//! Plans an order's way through direct and [virtual offers](crate::domain::cross), without changing the market. The
+//! Plans an order's way through direct and [virtual offers](crate::domain::trading::cross), without changing the market. The
 //! checks and the matching use the same plan.
 
 use super::{Market, check::Checked, orders::Order};
 use crate::domain::{
-    book::{OrderNo, Resting, accepts, opposite},
-    cross::{pot, rungs, stake_for, virtual_price},
-    ladder::Tick,
+    trading::{
+        book::{OrderNo, Resting, accepts, opposite},
+        cross::{pot, rungs, stake_for, virtual_price},
+        ladder::Tick,
+    },
     types::{Minor, OrderRequest, Side},
 };
 

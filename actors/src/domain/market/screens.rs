@@ -2,8 +2,8 @@
 
 use super::Market;
 use crate::domain::{
-    market_data::{DepthView, PositionView, RunnerPosition},
-    position::Position,
+    reads::market_data::{DepthView, PositionView, RunnerPosition},
+    trading::position::Position,
     types::{AccountId, Minor},
 };
 

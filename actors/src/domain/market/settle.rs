@@ -15,10 +15,12 @@ use super::{
     orders::{Account, Settled},
 };
 use crate::domain::{
-    book::{Book, OrderNo},
-    cleared::ClearedAmounts,
-    order_details::LapseReason,
-    settlement::{Shares, commission},
+    ordering::order_details::LapseReason,
+    reads::cleared::ClearedAmounts,
+    trading::{
+        book::{Book, OrderNo},
+        settlement::{Shares, commission},
+    },
     types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
 };
 

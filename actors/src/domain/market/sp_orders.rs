@@ -14,13 +14,10 @@ use super::{
     reconcile::{AuctionResult, Phase},
 };
 use crate::domain::{
-    auction::Auction,
-    book::OrderNo,
-    ladder::Tick,
-    position::cost,
-    starting_price::{
+    ordering::starting_price::{
         LIABILITY_MIN, OrderType, RunnerSp, SpTerms, StartingPrices, WAITING_MAX, WAITING_PER_ACCOUNT_MAX,
     },
+    trading::{auction::Auction, book::OrderNo, ladder::Tick, position::cost},
     types::{AccountId, Minor, OrderId, OrderRequest, Persistence, Refusal, Side},
 };
 

@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::domain::{
+    reads::views::OrdersPage,
     types::{
         EventId, MarketResult, OrderRequest, OrderView, Persistence, Reference, RunnerDefinition, Side, WinFraction,
     },
-    views::OrdersPage,
 };
 
 pub(super) const A: RunnerId = RunnerId(11);

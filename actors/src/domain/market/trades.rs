@@ -4,9 +4,13 @@ use std::ops::Range;
 
 use super::Market;
 use crate::domain::{
-    filed_trades::TradeSearch,
-    market_data::{CANDLES_MAX, HISTORY_FILLS_MAX, HistoryQuery, PublicTrade, RunnerHistory, TradesPage, TradesQuery},
-    tape::Tape,
+    archive::filed_trades::TradeSearch,
+    reads::{
+        market_data::{
+            CANDLES_MAX, HISTORY_FILLS_MAX, HistoryQuery, PublicTrade, RunnerHistory, TradesPage, TradesQuery,
+        },
+        tape::Tape,
+    },
     types::Refusal,
 };
 

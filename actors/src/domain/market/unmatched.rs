@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::domain::book::OrderNo;
+use crate::domain::trading::book::OrderNo;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Unmatched {

@@ -5,10 +5,9 @@ use super::{
     orders::{Flags, Order},
 };
 use crate::domain::{
-    book::OrderNo,
-    ladder::Tick,
+    reads::views::{BookView, MarketSummary, MarketView, OrdersPage, RunnerBook, RunnerView},
+    trading::{book::OrderNo, ladder::Tick},
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
-    views::{BookView, MarketSummary, MarketView, OrdersPage, RunnerBook, RunnerView},
 };
 
 impl Market {

@@ -1,12 +1,12 @@
-//! An account's final tickets: an append-only list, archived like a [statement](crate::domain::statement).
+//! An account's final tickets: an append-only list, archived like a [statement](crate::domain::archive::statement).
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, History, Place};
 
 use super::{Ticket, TicketId};
 use crate::domain::{
-    paging::{Paged, SCAN_MAX},
-    statement::{Filing, Tree},
+    archive::statement::{Filing, Tree},
+    containers::paging::{Paged, SCAN_MAX},
 };
 
 /// Tickets that are archived together.

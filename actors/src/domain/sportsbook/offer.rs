@@ -7,9 +7,9 @@ use stakehold_raft::machine::Stamp;
 
 use super::{PRICES, PricePolicy, PricedLeg};
 use crate::domain::{
+    listing::validation::{self, InvalidField, entries, require, within},
     market::RUNNERS_MAX,
     types::{MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId},
-    validation::{self, InvalidField, entries, require, within},
 };
 
 /// Related keys of one market.

@@ -5,7 +5,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, TicketId, TicketRequest};
 use crate::domain::{
-    batch::BatchRefusal,
+    ordering::batch::BatchRefusal,
     types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
 };
 
@@ -13,7 +13,7 @@ use crate::domain::{
 pub enum BookCommand {
     /// For the account's cell. The verdict names the ticket, which may still be waiting.
     Place(PricedTicket),
-    /// For the [first cell](crate::domain::admin::HOME), which tells the others.
+    /// For the [first cell](crate::domain::oversight::admin::HOME), which tells the others.
     SetTerms(HouseTerms),
     /// This and the next are for the market's cell. `None` stops new legs.
     SetOffer {

@@ -7,7 +7,7 @@ use num_bigint::BigUint;
 
 use super::{Leg, LegResult, Ticket};
 use crate::domain::{
-    settlement::WHOLE_FACTOR,
+    trading::settlement::WHOLE_FACTOR,
     types::{Minor, WinFraction},
 };
 

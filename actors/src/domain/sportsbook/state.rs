@@ -7,7 +7,7 @@ use stakehold_raft::plain;
 
 use super::{HouseTerms, HouseTotals, listing::Listing, tickets::Tickets};
 use crate::domain::{
-    buckets::{Buckets, Keyed},
+    containers::buckets::{Buckets, Keyed},
     types::MarketId,
 };
 

@@ -7,10 +7,10 @@ use stakehold_raft::machine::Stamp;
 
 use super::EachWay;
 use crate::domain::{
-    buckets::Keyed,
-    ledger::Account,
+    containers::buckets::Keyed,
+    listing::validation::{InvalidField, require, within},
+    money::ledger::Account,
     types::{AccountId, MarketId, Minor, Reference, RunnerId, WinFraction},
-    validation::{InvalidField, require, within},
 };
 
 pub const LEGS_MAX: usize = 20;

@@ -12,9 +12,8 @@ use super::{
     Exposure, LegResult, Outcome, Ticket, TicketId, TicketStatus, filed::FiledTickets, returns::DEDUCTION_MAX,
 };
 use crate::domain::{
-    batch::BatchRefusal,
-    buckets::Buckets,
-    paging::above,
+    containers::{buckets::Buckets, paging::above},
+    ordering::batch::BatchRefusal,
     types::{AccountId, MarketId, Reference},
 };
 

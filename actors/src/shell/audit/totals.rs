@@ -44,7 +44,7 @@ mod tests {
     use stakehold_raft::CellId;
 
     use super::*;
-    use crate::domain::ledger::{Checkpoint, Totals};
+    use crate::domain::money::ledger::{Checkpoint, Totals};
 
     #[test]
     fn a_surplus_fails_the_audit_like_a_deficit() {

@@ -10,7 +10,7 @@ use tokio::sync::broadcast;
 
 use crate::{
     api::MarketDelta,
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
 };
 
 /// Deltas that a subscriber may lag before it gets a new image instead.

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::{catalogue::MarketState, command::Effect, types::MarketId},
+    domain::{command::Effect, listing::catalogue::MarketState, types::MarketId},
 };
 
 /// Time without contact to a cell after which its books count as stale. Longer than a normal election.

@@ -9,7 +9,7 @@ use std::{
 use stakehold_raft::{limit, reached, seldom, timer};
 use tokio::{sync::Notify, time::Instant};
 
-use crate::{api::MarketDelta, domain::catalogue::MarketState, shell::router::rpc::FeedBatch};
+use crate::{api::MarketDelta, domain::listing::catalogue::MarketState, shell::router::rpc::FeedBatch};
 
 const BUFFERED_MAX: usize = 4_096;
 /// Deltas after which a batch ends. The deltas of one entry stay together.

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     api::ApiError,
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
     shell::router::{
         RETRY_PAUSE, Router,
         rpc::{FeedBatch, PeerRequest, PeerResponse},

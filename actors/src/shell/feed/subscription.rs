@@ -8,7 +8,7 @@ use tokio::{sync::broadcast, time::Instant};
 use super::{BookReader, CellFeed, Feeds, STALE_AFTER, hub::Update, relay::Relay};
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::{catalogue::MarketState, format, types::MarketId},
+    domain::{format, listing::catalogue::MarketState, types::MarketId},
     shell::{
         replica::CellReplica,
         router::{RETRY_PAUSE, Router},

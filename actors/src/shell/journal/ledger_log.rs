@@ -14,7 +14,7 @@ use crate::{
         journal::{JournalError, JournalRead},
         ledger_log::{LogHandler, LogReplica},
     },
-    domain::{command::Command, ledger_log::SaltSecret},
+    domain::{command::Command, oversight::ledger_log::SaltSecret},
     shell::{
         failure::Failure,
         router::{

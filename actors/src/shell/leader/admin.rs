@@ -9,9 +9,9 @@ use super::{
 };
 use crate::{
     domain::{
-        admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
         command::{Command, Verdict},
         format::ADMIN,
+        oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
     shell::{

@@ -24,7 +24,7 @@ use crate::{
     api::ApiError,
     domain::{
         command::Command,
-        login::{Asker, LoginAction},
+        oversight::login::{Asker, LoginAction},
         sportsbook::BookCommand,
     },
     shell::{failure::BUSY, limits::Limits},

@@ -8,8 +8,8 @@ use super::{Leaders, admission::Priority, cell::CellLeader, verdicts};
 use crate::{
     api::{CancelOrder, CancelReport, Response},
     domain::{
-        batch::Amendments,
         command::{Command, Verdict},
+        ordering::batch::Amendments,
         types::{AccountId, MarketId, Minor},
     },
     shell::failure::Failure,

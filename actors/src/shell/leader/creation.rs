@@ -5,7 +5,7 @@ use crate::{
     domain::{
         command::Command,
         format::MARKET_OPTIONS,
-        options::{MarketOptions, NonRunners},
+        listing::options::{MarketOptions, NonRunners},
         types::{MarketDefinition, Reference},
     },
     shell::failure::Failure,

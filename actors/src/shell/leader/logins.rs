@@ -13,7 +13,7 @@ use crate::{
     domain::{
         command::{Command, Verdict},
         format::LOGINS,
-        login::{Holder, LoginAction, LoginOutcome, LoginRequest},
+        oversight::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
         failure::Failure,

@@ -25,8 +25,8 @@ use crate::{
         command::{Action, Admission, Command, Fund, Instruction, OrderKey, Verdict},
         format,
         market::Forecast,
+        money::wallet::MAX_BALANCE,
         types::{Minor, Refusal},
-        wallet::MAX_BALANCE,
     },
     shell::{failure::Failure, replica::CellReplica, trace::Span},
 };

@@ -15,7 +15,7 @@ use crate::{
     domain::{
         command::Command,
         format::PAYMENTS,
-        payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
+        money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
         types::Refusal,
     },
     shell::{

@@ -20,10 +20,10 @@ use super::{
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
-        batch::Batch,
         command::{Command, Instruction, Verdict},
         format::CATALOGUE,
-        options::MarketOptions,
+        listing::options::MarketOptions,
+        ordering::batch::Batch,
         types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, router::POLL_PAUSE, trace::Span},

@@ -4,9 +4,8 @@ use super::in_flight::OrderVerdict;
 use crate::{
     api::{ApiError, Response},
     domain::{
-        batch::Batch,
-        cash_out::CashOut,
         command::{Instruction, Verdict},
+        ordering::{batch::Batch, cash_out::CashOut},
         types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},

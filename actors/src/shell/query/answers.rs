@@ -10,11 +10,11 @@ use super::{Queries, details};
 use crate::{
     api::{ApiError, CancelOrder, Details, Kind, PlaceReport, Request, Response, RoutingKey, WhichOrder},
     domain::{
-        batch::{Amendments, BatchRefusal},
+        archive::filed_answers::{AnswerSearch, Answers},
         cell::Cell,
         command::Instruction,
-        filed_answers::{AnswerSearch, Answers},
-        references::Key,
+        ordering::batch::{Amendments, BatchRefusal},
+        retries::references::Key,
         types::{AccountId, MarketId, Refusal},
     },
     shell::{

@@ -2,7 +2,10 @@
 
 use crate::{
     api::{Details, Kind, Request, Response},
-    domain::{cell::Cell, filed_answers::OrderExtras, order_details::OrderFacts, types::OrderView, wallet::Wallet},
+    domain::{
+        archive::filed_answers::OrderExtras, cell::Cell, money::wallet::Wallet, ordering::order_details::OrderFacts,
+        types::OrderView,
+    },
 };
 
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {

@@ -6,10 +6,10 @@ use super::Queries;
 use crate::{
     api::{Details, OrdersPage},
     domain::{
+        archive::filed_details::Selection,
         cell::Orders,
-        filed_details::Selection,
-        order_details::{OrderDetail, OrderFacts, PAGE_FILLS_MAX},
-        paging::Paged,
+        containers::paging::Paged,
+        ordering::order_details::{OrderDetail, OrderFacts, PAGE_FILLS_MAX},
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},

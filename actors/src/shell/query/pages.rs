@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use super::fan_out::FanOut;
 use crate::{
     api::{ApiError, Response},
-    domain::{paging::Paged, payments::PaymentView},
+    domain::{containers::paging::Paged, money::payments::PaymentView},
     shell::router::call::LocalHandler,
 };
 

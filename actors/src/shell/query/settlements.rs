@@ -8,7 +8,7 @@ use stakehold_raft::timer;
 use super::fan_out::FanOut;
 use crate::{
     api::{Request, Response, StatementLine},
-    domain::{cleared::ClearedAmounts, statement::LineKind, types::AccountId},
+    domain::{archive::statement::LineKind, reads::cleared::ClearedAmounts, types::AccountId},
     shell::router::call::LocalHandler,
 };
 

@@ -4,7 +4,7 @@ use super::Queries;
 use crate::{
     api::sportsbook::{BookRequest, BookResponse},
     domain::{
-        paging::Paged,
+        containers::paging::Paged,
         sportsbook::{Ticket, TicketSearch},
         types::Refusal,
     },

@@ -5,10 +5,10 @@ use std::ops::ControlFlow;
 use super::Queries;
 use crate::{
     domain::{
+        archive::filed_trades::TradeSearch,
         cell::Cell,
-        filed_trades::TradeSearch,
         market::Market,
-        market_data::{HistoryQuery, RunnerHistory, TradesPage, TradesQuery},
+        reads::market_data::{HistoryQuery, RunnerHistory, TradesPage, TradesQuery},
         types::{MarketId, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},

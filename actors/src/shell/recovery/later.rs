@@ -12,9 +12,9 @@ use stakehold_raft::{
 
 use crate::{
     domain::{
-        admin::{ActOutcome, ApprovalId},
         cell::Cell,
         command::{Command, Verdict},
+        oversight::admin::{ActOutcome, ApprovalId},
         types::{AccountId, MarketId, MarketResult, Minor, Reference, RunnerId},
     },
     shell::replica::ExchangeMachine,

@@ -10,11 +10,13 @@ use crate::{
         stats::Counts,
     },
     domain::{
-        admin::{AdminOutcome, AdminRequest},
-        catalogue::MarketState,
         command::{AuditPart, Fund},
-        login::{LoginOutcome, LoginRequest},
-        payments::PaymentCommand,
+        listing::catalogue::MarketState,
+        money::payments::PaymentCommand,
+        oversight::{
+            admin::{AdminOutcome, AdminRequest},
+            login::{LoginOutcome, LoginRequest},
+        },
         sportsbook::{HouseTotals, PricedTicket},
     },
     shell::{failure::Failure, trace::SpanContext},

@@ -25,7 +25,7 @@ use stakehold_actors::domain::{
     },
 };
 
-use crate::rig::{Rig, refs, shares};
+use crate::catalogue::rig::{Rig, refs, shares};
 
 const FUNDS: i64 = 10_000_000;
 

@@ -177,11 +177,11 @@ impl Run {
             assert_eq!(table.rig.cell().cross_income(), i128::from(net(-sums.iter().sum::<i64>())), "seed {seed}");
             // The correction in the next round then finds the market filed.
             if seed.is_multiple_of(4) && !table.market().is_filed() {
-                let before = crate::filing::reads(&table.rig, table.id);
+                let before = crate::catalogue::filing::reads(&table.rig, table.id);
                 table.rig.seal();
                 table.rig.drain();
                 assert!(table.market().is_filed());
-                assert_eq!(crate::filing::reads(&table.rig, table.id), before, "seed {seed}");
+                assert_eq!(crate::catalogue::filing::reads(&table.rig, table.id), before, "seed {seed}");
             }
         }
     }

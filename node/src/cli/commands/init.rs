@@ -293,7 +293,7 @@ pub(super) fn make_with(
         members,
         operator_token_hash: token_hash(&operator_token),
     };
-    let founding = FoundingRecord { base, groups, joined: None };
+    let founding = FoundingRecord::of_founders(base, groups);
     founding.check().map_err(|e| format!("--host or --nodes: {e}."))?;
     let authority = Authority::create(cluster, now_ms).map_err(|e| e.to_string())?;
     // Issuing validates the host names, so do it before the first write.

@@ -95,7 +95,8 @@ pub(crate) async fn run(command: KeysCommand) -> Result<(), String> {
 
 fn add(path: &Path, json: bool) -> Result<(), String> {
     let is_new = path.symlink_metadata().is_err();
-    let (mut file, key) = (if is_new { KeyFile::new() } else { key_source::read(path)? }, generate_key(&SystemEntropy));
+    let (mut file, key) =
+        (if is_new { KeyFile::empty() } else { key_source::read(path)? }, generate_key(&SystemEntropy));
     let id = key.id();
     let keys = file.add(key).and_then(|()| file.keyring()).map_err(invalid(path))?;
     save(path, &file, is_new)?;

@@ -18,6 +18,8 @@ use stakehold_raft::{Cells, Grouping, seam::Entropy as _};
 use tokio::time::timeout;
 
 use super::ctl;
+#[doc(inline)]
+pub use crate::tools::replay::report::verdict;
 use crate::{
     cli::print,
     client::{
@@ -46,8 +48,6 @@ use crate::{
 pub const FEW_CELLS: u16 = 2;
 /// Longer than three consecutive connection timeouts.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Percentage of the reproducible messages that a successful replay must reproduce.
-const REPRODUCED_PERCENT_MIN: f64 = 99.0;
 
 /// Replay recorded markets, and compare the cluster's book with the recording after every message.
 #[derive(Clone, Debug, Args)]
@@ -296,31 +296,6 @@ async fn replay_with(
     report
 }
 
-/// Decides whether a replay succeeded.
-///
-/// # Errors
-/// Describes the first failed check.
-pub fn verdict(report: &Report) -> Result<(), String> {
-    if !report.conserved {
-        return Err("Money is not conserved; see the audit.".into());
-    }
-    // A skipped market was read and reported, so it is not a failure.
-    if let Some(file) = report.files.iter().find(|file| file.markets == 0 && file.skipped.is_empty()) {
-        let unreadable = match (&file.error, file.lines_unreadable) {
-            (Some(error), _) => return Err(format!("{} cannot be read: {error}.", file.file)),
-            (None, 0) => String::new(),
-            (None, lines) => format!(", and {lines} of its lines could not be read"),
-        };
-        return Err(format!("{} holds no message of a market{unreadable}.", file.file));
-    }
-    match report.files.iter().find(|file| file.markets > 0 && file.percent() < REPRODUCED_PERCENT_MIN) {
-        Some(file) => {
-            Err(format!("Less than {REPRODUCED_PERCENT_MIN} % of {} was reproduced; see the reasons above.", file.file))
-        }
-        None => Ok(()),
-    }
-}
-
 /// Runs `work` until it completes or a shutdown signal arrives. The signal drops it, which cleans up what it started.
 ///
 /// # Errors
@@ -354,6 +329,9 @@ pub(super) async fn embedded_with(
     let layout = Layout { nodes: 3, cells: Some(cells), groups };
     Cluster::start_with_layout(&program, layout, settings).await.map_err(|error| error.to_string())
 }
+
+/// The accounts that `replay` and `bench` derive from a [`run_number`] have at least this number.
+pub(crate) const RUN_ACCOUNTS_MIN: u64 = 1 << 48;
 
 /// A run id below 2^42. It is random, so that concurrent runs do not share accounts.
 pub fn run_number() -> u64 {

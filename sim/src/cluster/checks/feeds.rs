@@ -156,7 +156,7 @@ impl Feeds {
                 return Err(Violation::new("Feed", message));
             }
             (FeedEvent::Image(book), _) => *rebuilt = Some((**book).clone()),
-            (FeedEvent::Delta(delta), Some(book)) => stakehold::protocol::book::apply(book, delta)
+            (FeedEvent::Delta(delta), Some(book)) => stakehold_common::protocol::book::apply(book, delta)
                 .map_err(|gap| Violation::new("Feed", format!("{node} told a follower of {market}: {gap}")))?,
             (FeedEvent::Delta(delta), None) => {
                 let message = format!("{node} told change {} of {market} before any image", delta.sequence);

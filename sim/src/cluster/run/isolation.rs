@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use stakehold::server::kernel::Kernel;
-use stakehold_actors::api::Principal;
+use stakehold_actors::{api::Principal, shell::kernel::Kernel};
 use stakehold_raft::{CellId, NodeId};
 
 use super::{Run, TOKEN_HASH};

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use stakehold::server::kernel::Kernel;
-use stakehold_actors::domain::types::Minor;
+use stakehold_actors::{domain::types::Minor, shell::kernel::Kernel};
 use stakehold_raft::{CellId, Machine, NodeId};
 
 use super::Run;

@@ -1,11 +1,11 @@
 //! Bookmakers that quote a whole field at once, with just enough money for the worst case, or less. Only one runner
 //! wins, so the orders need far less margin together than the sum of their separate fundings.
 
-use stakehold::protocol::bounds::ORDERS_MAX;
 use stakehold_actors::{
     api::{NewOrder, Request},
     domain::types::{AccountId, EventId, MarketDefinition, MarketId, Minor, Reference, RunnerId, Side},
 };
+use stakehold_common::protocol::bounds::ORDERS_MAX;
 
 use crate::{
     generate::profile::Profile,

@@ -1,11 +1,11 @@
 //! Market makers that send batches of up to the maximum size, which fill several entries and a stream. In flight or
 //! soon after, a batch is retried through another node or cancelled.
 
-use stakehold::protocol::bounds::ORDERS_MAX;
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},
     domain::types::{AccountId, MarketId, Minor, Reference},
 };
+use stakehold_common::protocol::bounds::ORDERS_MAX;
 
 use crate::{
     generate::profile::Profile,

@@ -3,13 +3,15 @@
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
+    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
-    ledger::Account,
+    money::{
+        ledger::Account,
+        wallet::{Wallet, Wallets},
+    },
     records::Record,
     sportsbook::{Ticket, state::Sportsbook, tickets::LiveTicket},
-    statement::LineKind,
     types::{Minor, Reference},
-    wallet::{Wallet, Wallets},
 };
 
 impl Cell {

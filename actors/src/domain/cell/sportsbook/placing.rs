@@ -3,10 +3,9 @@
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    batch::BatchRefusal,
     cell::{Cell, apply_context::ApplyContext},
-    content::content,
-    deadlines::Deadline,
+    ordering::{batch::BatchRefusal, deadlines::Deadline},
+    retries::content::content,
     sportsbook::{
         Leg, LegRequest, PRICES, PricedLeg, PricedTicket, TICKETS_MAX, Ticket, TicketId, TicketRequest, TicketStatus,
         line_count, tickets::LiveTicket,

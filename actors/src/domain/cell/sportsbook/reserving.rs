@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 use stakehold_raft::{CellId, machine::Stamp};
 
 use crate::domain::{
-    batch::BatchRefusal,
+    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
-    deadlines::Deadline,
+    ordering::{batch::BatchRefusal, deadlines::Deadline},
     sportsbook::{BookMessage, Exposure, PricedLeg, Reservation, TicketId, TicketStatus, tickets::LiveTicket},
-    statement::LineKind,
     types::{Reference, Refusal},
 };
 

@@ -2,12 +2,12 @@
 //! pays the difference between what is due now and what was paid, so settlement and correction are one rule.
 
 use crate::domain::{
+    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
     command::{CreditKind, CreditLine},
-    deadlines::Deadline,
-    ledger::Account,
+    money::ledger::Account,
+    ordering::deadlines::Deadline,
     sportsbook::{Exposure, Leg, Outcome, TicketId, TicketStatus, tickets::LiveTicket},
-    statement::LineKind,
     types::{MarketId, Minor},
 };
 

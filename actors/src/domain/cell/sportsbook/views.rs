@@ -3,9 +3,9 @@
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    batch::BatchRefusal,
     cell::Cell,
-    paging::Paged,
+    containers::paging::Paged,
+    ordering::batch::BatchRefusal,
     sportsbook::{
         EachWay, HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketId, TicketSearch, listing::Listing,
     },

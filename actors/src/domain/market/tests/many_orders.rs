@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::ladder::Tick;
+use crate::domain::trading::ladder::Tick;
 
 fn round_trip(market: &Market) -> Market {
     postcard::from_bytes(&postcard::to_stdvec(market).unwrap()).unwrap()

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::domain::ladder::Tick;
+use crate::domain::trading::ladder::Tick;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct NaiveOrder {

@@ -10,7 +10,7 @@ use super::{
     naive::{NaiveMarket, NaiveOrder},
     *,
 };
-use crate::domain::ladder::Tick;
+use crate::domain::trading::ladder::Tick;
 
 /// Close enough to match often. Includes both ends of the ladder and two invalid prices.
 const PRICES: [u32; 16] = [101, 102, 110, 137, 150, 157, 200, 220, 250, 300, 310, 399, 860, 1100, 1125, 100_000];

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::{format, ladder::Tick};
+use crate::domain::{format, trading::ladder::Tick};
 
 fn with_policy(non_runners: NonRunners, definition: MarketDefinition) -> Harness {
     let mut harness = Harness::new(definition);

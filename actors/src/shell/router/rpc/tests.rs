@@ -6,11 +6,15 @@ use super::*;
 use crate::{
     api::{ApiError, MarketDelta, Principal, Request},
     domain::{
-        admin::AdminQuery,
         command::{Admission, Instruction, Replacement},
-        ledger::{Checkpoint, Totals},
-        login::{Holder, LoginQuery},
-        payments::PaymentId,
+        money::{
+            ledger::{Checkpoint, Totals},
+            payments::PaymentId,
+        },
+        oversight::{
+            admin::AdminQuery,
+            login::{Holder, LoginQuery},
+        },
         sportsbook::{PricePolicy, TicketRequest},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, Refusal},
     },
@@ -135,7 +139,7 @@ fn key_usage() -> KeyUsage {
 }
 
 fn details() -> crate::api::Details {
-    use crate::domain::{options::NonRunners, types::OrderId};
+    use crate::domain::{listing::options::NonRunners, types::OrderId};
     crate::api::Details {
         non_runners: NonRunners::Covered,
         self_cancelled: [(OrderId(9), vec![OrderId(7)])].into(),

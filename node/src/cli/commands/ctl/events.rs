@@ -180,7 +180,7 @@ mod tests {
     use super::*;
     use crate::{
         cli::commands::ctl::{self, CtlCommand},
-        client::events::tests as scripted,
+        client::events::scripted,
         sys::world::SystemEntropy,
     };
 
@@ -192,8 +192,9 @@ mod tests {
             ("post", json!({"postings": [posting]}), "post     1.50 debit external credit wallet(account=7)"),
             ("new", json!({"a": null, "b": [{"name": "x\n\u{202e}"}]}), r#"new      b=[(name="x\n\u{202e}")]"#),
         ] {
-            let json = json!({"data": data}).to_string();
-            let event = Event { cursor: String::new(), cell: 3, sequence: 17, at: 0, kind: kind.into(), json };
+            let mut event: Event =
+                serde_json::from_value(json!({"cell": 3, "sequence": 17, "at": 0, "type": kind})).unwrap();
+            event.json = json!({"data": data}).to_string();
             assert_eq!(line(&event), format!("1970-01-01 00:00:00Z  c3 #17  {expected}"));
         }
     }

@@ -84,7 +84,7 @@ use self::{
     invocation::Invocation,
 };
 use crate::{
-    cli,
+    cli::{self, groups},
     client::{
         ClientError, HttpClient, Target,
         target::{KnownAccount, Sources, data_dir},
@@ -93,6 +93,18 @@ use crate::{
     frontend::service::{auth, login::tokens},
     protocol::rule_texts::REFERENCE_SCOPE,
 };
+
+const GROUPS: &groups::Groups = &[
+    ("Betting", &["orders", "tickets"]),
+    ("Markets", &["markets", "catalogue", "sportsbook", "hook"]),
+    ("Accounts and money", &["accounts", "payments", "ledger"]),
+    ("Logins", &["login", "logout", "whoami", "factors", "sessions", "keys"]),
+    ("Staff and oversight", &["staff", "policy", "approvals", "acts", "cases", "events", "log"]),
+    ("Cluster", &["cluster", "nodes", "forecast"]),
+];
+
+/// The heading of the options that every subcommand takes.
+const SHARED_OPTIONS: &str = "Shared options";
 
 /// Act on a running cluster: accounts, markets, orders, events, status and audit.
 #[derive(Debug, Args)]
@@ -107,19 +119,20 @@ When the outcome of a write is unknown, ctl prints its reference and the command
 Examples:
   stakehold ctl accounts create --name Ada
   stakehold ctl accounts deposit 1000000001 100.00
-  stakehold ctl markets create --name 'Winner' --runner 'Bold Venture' --runner 'Omaha'
+  stakehold ctl markets create --event 10 --name 'Winner' --runner 'Bold Venture' --runner 'Omaha'
   stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --back 10.00 --price 3.50
   stakehold ctl markets settle 100000001 --winner 1
   stakehold ctl ledger audit --json"))]
 pub struct CtlArgs {
     /// URL of any node, such as http://127.0.0.1:8081. Repeat it, or use commas, to name nodes to try in turn.
     #[arg(long, visible_alias = "url", global = true, value_name = "URL", action = ArgAction::Append)]
+    #[arg(help_heading = SHARED_OPTIONS)]
     pub target: Option<String>,
     /// Data directory of the `stakehold dev` to act on.
-    #[arg(long, global = true, value_name = "DIR")]
+    #[arg(long, global = true, value_name = "DIR", help_heading = SHARED_OPTIONS)]
     pub data: Option<PathBuf>,
     /// Print JSON instead of tables.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = SHARED_OPTIONS)]
     pub json: bool,
     #[command(subcommand)]
     pub command: CtlCommand,
@@ -143,7 +156,7 @@ impl FromArgMatches for CtlLine {
 
 impl Args for CtlLine {
     fn augment_args(command: clap::Command) -> clap::Command {
-        CtlArgs::augment_args(command).arg(reason_flag())
+        groups::apply(CtlArgs::augment_args(command).arg(reason_flag()), GROUPS, SHARED_OPTIONS)
     }
 
     fn augment_args_for_update(command: clap::Command) -> clap::Command {
@@ -153,7 +166,7 @@ impl Args for CtlLine {
 
 fn reason_flag() -> clap::Arg {
     let help = "Why, for the record of administrative acts. It is kept for good, so name no person";
-    clap::Arg::new("reason").long("reason").global(true).value_name("TEXT").help(help)
+    clap::Arg::new("reason").long("reason").global(true).value_name("TEXT").help(help).help_heading(SHARED_OPTIONS)
 }
 
 #[derive(Debug, Subcommand)]

@@ -15,9 +15,9 @@ use stakehold_actors::{
 use super::*;
 use crate::{
     client::target::{ACCOUNTS_FILE, INFO_FILE, SECRETS_FILE},
-    frontend::{
-        fake::{ADA, ADA_TOKEN, Counting, MARKET, OPERATOR_TOKEN, account_summary, audit},
-        http::tests::{Served, served},
+    frontend::fake::{
+        ADA, ADA_TOKEN, Counting, MARKET, OPERATOR_TOKEN, account_summary, audit,
+        served::{Served, served},
     },
 };
 

@@ -7,6 +7,7 @@ use tracing::{Level, subscriber::NoSubscriber};
 
 use super::demo::BETTORS;
 use crate::{
+    cli::commands::replay::RUN_ACCOUNTS_MIN,
     client::Target,
     server::logging,
     sys::{signals::Leave, world::on_runtime},
@@ -26,13 +27,12 @@ const SILENT_FAILURES: u32 = 12;
 
 /// Starts the watcher. The receiver resolves once it has stopped and saved its state.
 pub fn start(target: Target, data: &Path, leave: Leave) -> Result<oneshot::Receiver<()>, String> {
-    let settings = Settings {
-        // The two trade almost only with each other.
-        exempt: [MAKER.0, TAKER.0].into(),
-        // `replay` and `bench` look like collusion, and must be able to take their money back.
-        hold_only: Some(BETTORS.iter().chain(&COLLUDERS).map(|(account, _)| *account).collect()),
-        ..Settings::default()
-    };
+    let mut settings = Settings::default();
+    // The two trade almost only with each other.
+    settings.exempt = [MAKER.0, TAKER.0].into();
+    // The accounts of `replay` and `bench` look like collusion.
+    settings.exempt_from = Some(RUN_ACCOUNTS_MIN);
+    settings.hold_only = Some(BETTORS.iter().chain(&COLLUDERS).map(|(account, _)| *account).collect());
     let options = Options { targets: vec![target], settings, state: data.join(STATE_FILE) };
     let (stopped, receiver) = oneshot::channel();
     let is_verbose = tracing::enabled!(Level::INFO);

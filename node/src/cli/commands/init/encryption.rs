@@ -38,7 +38,7 @@ impl ClusterKeys {
         if !self.has_file() {
             return Ok(());
         }
-        let mut file = KeyFile::new();
+        let mut file = KeyFile::empty();
         self.keys.keys().iter().try_for_each(|key| file.add(key.clone())).map_err(io::Error::other)?;
         files::create(&dir.join(KEY_FILE), file.text().as_bytes(), files::SECRET)
     }

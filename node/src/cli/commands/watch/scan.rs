@@ -56,7 +56,7 @@ pub fn run(args: &ScanArgs) -> Result<(), String> {
     print(&scanned.map_err(|cause| format!("{name}: {cause}."))?, args.json)
 }
 
-fn print(Scanned { events, alerts, evicted }: &Scanned, json: bool) -> Result<(), String> {
+fn print(Scanned { events, alerts, evicted, .. }: &Scanned, json: bool) -> Result<(), String> {
     if *evicted > 0 {
         logging::print_error(&format!("The detectors dropped {evicted} entries early; raise `entries_max`."));
     }

@@ -8,7 +8,7 @@ use std::sync::{
 use tokio::{io::AsyncReadExt as _, net::TcpListener};
 
 use super::*;
-use crate::tools::harness::Ports;
+use crate::sys::ports::Ports;
 
 #[derive(Debug, Parser)]
 struct Line {

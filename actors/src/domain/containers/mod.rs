@@ -1,0 +1,11 @@
+//! Data structures that hold no exchange rules.
+//!
+//! - [`buckets`], [`index`]: copy-on-write maps. [`packed`]: a list of encoded values. [`participants`]: a set of accounts.
+//! - [`paging`]: keyset pagination. [`prefetch`]: CPU cache hints.
+
+pub mod buckets;
+pub(super) mod index;
+pub mod packed;
+pub mod paging;
+pub(super) mod participants;
+pub(super) mod prefetch;

@@ -1,0 +1,10 @@
+//! What describes events and markets.
+//!
+//! - [`events`], [`catalogue`]: their descriptions. [`options`]: a market's settings.
+//! - [`filters`]: searches. [`validation`]: checks of text, times and counts.
+
+pub mod catalogue;
+pub mod events;
+pub mod filters;
+pub mod options;
+pub mod validation;

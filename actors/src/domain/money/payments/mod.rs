@@ -1,0 +1,186 @@
+//! Deposits and withdrawals through a payment provider.
+//!
+//! A [`Payment`] lives in its account's cell. The cell never calls the provider: its leader takes the [`Step`] that the
+//! payment's state asks for, and commits what the provider says as an [`Observation`]. The [`Facts`] of a payment only
+//! grow, and where its money belongs follows from them alone. The order and the repeats of observations therefore
+//! cannot matter, and no event ids are stored.
+//!
+//! | Kind | Statuses | Postings |
+//! |---|---|---|
+//! | Deposit | requested → open → captured or failed | provider → wallet, and back for refunds and disputes |
+//! | Withdrawal | requested → sending → paid or failed; paid → returned | wallet → payout → provider |
+
+mod facts;
+mod payment;
+mod state;
+
+use std::{fmt, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::machine::Stamp;
+
+pub use self::{
+    facts::{DISPUTES_MAX, Dispute, Facts, Observation, is_plain_id},
+    payment::{PaymentStatus, PaymentView, Step},
+};
+pub(in crate::domain) use self::{
+    payment::{Holder, Payment},
+    state::Payments,
+};
+use crate::domain::types::{AccountId, Minor, Reference};
+
+/// An unpaid deposit is cancelled at the provider after this time.
+pub const DEPOSIT_OPEN_MS: u64 = 3_600_000;
+/// A payout is repeated only for this long, because a provider may forget its idempotency key after a day.
+pub const REPEAT_MS: u64 = 12 * 3_600_000;
+/// Unfinished payments per account.
+pub const UNFINISHED_MAX: usize = 10;
+/// Payments that an account may begin in 24 hours.
+pub const PER_DAY_MAX: usize = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Provider {
+    Generic,
+    Stripe,
+}
+
+impl Provider {
+    pub const ALL: [Self; 2] = [Self::Generic, Self::Stripe];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Generic => "generic",
+            Self::Stripe => "stripe",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Flow {
+    Deposit,
+    Withdrawal,
+}
+
+/// An ISO 4217 code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Currency([u8; 3]);
+
+impl Currency {
+    /// `None` unless the text is three letters, in either case.
+    pub fn new(text: &str) -> Option<Self> {
+        let letters: [u8; 3] = text.as_bytes().try_into().ok()?;
+        letters.iter().all(u8::is_ascii_alphabetic).then(|| Self(letters.map(|letter| letter.to_ascii_uppercase())))
+    }
+}
+
+impl fmt::Display for Currency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.escape_ascii().fmt(f)
+    }
+}
+
+/// A payment's name at the provider, and its idempotency key there. The account leads to the cell, and the random part
+/// keeps a restored exchange from using an id again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PaymentId {
+    pub account: AccountId,
+    pub random: u128,
+}
+
+impl fmt::Display for PaymentId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{:032x}", self.account, self.random)
+    }
+}
+
+impl FromStr for PaymentId {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parse = || {
+            let (account, random) = text.split_once('-')?;
+            Some(Self { account: AccountId(account.parse().ok()?), random: u128::from_str_radix(random, 16).ok()? })
+        };
+        parse().filter(|id| id.to_string() == text).ok_or("a payment's id is an account, a dash and 32 hex digits")
+    }
+}
+
+/// A payment's name in the API: `n * 1024 + cell`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct PaymentNumber(pub u64);
+
+impl fmt::Display for PaymentNumber {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Orders the payments of all cells: the time of creation, and the number.
+pub type PaymentKey = (Stamp, PaymentNumber);
+
+/// A node's settings for new payments. Those of the cell's leader apply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Terms {
+    pub deposits: Provider,
+    pub withdrawals: Option<Provider>,
+    pub currency: Currency,
+    /// A withdrawal awaits approval if it takes the account's withdrawals in 24 hours above this.
+    pub approve_above: Minor,
+    /// Whether customers keep the instant withdrawal, which no provider pays.
+    pub instant_withdrawals: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PaymentCommand {
+    /// Checks the account's limits and stores the payment. A withdrawal's money leaves the wallet at once.
+    Begin(NewPayment),
+    /// Approves or rejects a withdrawal that has not been sent. One that the provider has not acknowledged within
+    /// [`REPEAT_MS`] can be rejected too.
+    Review { account: AccountId, payment: PaymentNumber, approves: bool },
+    /// Must be committed before the provider is asked to pay. If the account owes money, the withdrawal fails instead.
+    Send(PaymentId),
+    /// An observation that contradicts the payment opens a case and changes nothing else.
+    Observe(PaymentId, Observation),
+    /// Fails a deposit that the provider has not acknowledged, so the customer cannot have paid it.
+    Abandon(PaymentId),
+    /// Opens a case for a payment that the provider should know and does not. An open deposit also fails.
+    Missing(PaymentId),
+}
+
+impl PaymentCommand {
+    pub fn account(&self) -> AccountId {
+        match self {
+            Self::Review { account, .. } => *account,
+            Self::Begin(NewPayment { id, .. })
+            | Self::Send(id)
+            | Self::Observe(id, _)
+            | Self::Abandon(id)
+            | Self::Missing(id) => id.account,
+        }
+    }
+}
+
+/// The account, flow, amount and reference identify the call. A retry carries another id, and perhaps other terms.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewPayment {
+    pub id: PaymentId,
+    pub flow: Flow,
+    pub amount: Minor,
+    pub reference: Reference,
+    pub provider: Provider,
+    pub currency: Currency,
+    /// See [`Terms::approve_above`].
+    pub approve_above: Minor,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PaymentQuery {
+    /// `None` selects all accounts.
+    pub account: Option<AccountId>,
+    pub status: Option<PaymentStatus>,
+    pub before: Option<PaymentKey>,
+    pub limit: u32,
+}

@@ -1,0 +1,170 @@
+//! The four-eyes policy, and the commands that wait for a second person.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::{CellId, machine::Stamp};
+
+use super::{ActOutcome, Actor, AdminCommand, Deed, Role};
+use crate::domain::{
+    command::Command,
+    listing::validation::{self, InvalidField},
+    oversight::login::UserName,
+    types::Minor,
+};
+
+/// How long a proposal can be approved.
+pub const APPROVAL_MS: u64 = 24 * 3_600_000;
+/// After this time, the operator's change of staff takes effect unless it was rejected.
+pub const UNOPPOSED_MS: u64 = 72 * 3_600_000;
+
+/// Per cell and class. Customers' proposals and those for admins count apart from the rest, so none crowds another out.
+const PENDING_MAX: usize = 1_000;
+const PENDING_PER_ACCOUNT_MAX: usize = 4;
+const PENDING_PER_STAFF_MAX: usize = 100;
+const DECIDED_KEPT: usize = 256;
+const REST_S_MAX: u32 = 3_600;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Policy {
+    pub four_eyes: bool,
+    /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
+    pub payment_threshold: Minor,
+    /// A market with more matched than this needs approval for a result or a non-runner.
+    pub market_threshold: Minor,
+    /// Seconds for which winnings cannot be withdrawn, so that a payout cannot outrun the fraud watcher.
+    pub rest_s: u32,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self { four_eyes: false, payment_threshold: Minor(1_000_000), market_threshold: Minor(10_000_000), rest_s: 0 }
+    }
+}
+
+impl Policy {
+    /// # Errors
+    /// If a value is out of range.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        validation::within("payment_threshold", self.payment_threshold.0, 0..=Minor::MAX_AMOUNT.0)?;
+        validation::within("rest_s", self.rest_s, 0..=REST_S_MAX)?;
+        validation::within("market_threshold", self.market_threshold.0, 0..=Minor::MAX_AMOUNT.0)
+    }
+}
+
+/// `n * 1024 + cell`, so that any node can tell the cell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct ApprovalId(pub u64);
+
+impl ApprovalId {
+    const STRIDE: u64 = 1024;
+
+    pub fn cell(self) -> CellId {
+        CellId((self.0 % Self::STRIDE) as u16)
+    }
+}
+
+impl fmt::Display for ApprovalId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Approval {
+    pub id: ApprovalId,
+    pub proposer: Actor,
+    pub reason: String,
+    pub command: Command,
+    pub deed: Deed,
+    /// The role that may decide.
+    pub role: Role,
+    pub proposed: Stamp,
+    pub due: Stamp,
+    /// Whether it takes effect when it is due, instead of expiring.
+    pub runs_unopposed: bool,
+    /// `Proposed` while it is pending.
+    pub outcome: ActOutcome,
+    pub decider: Option<Actor>,
+}
+
+impl Approval {
+    pub fn is_pending(&self) -> bool {
+        self.outcome == ActOutcome::Proposed
+    }
+
+    /// The user name that the command would create or reset. Its deed has no names.
+    pub fn user(&self) -> Option<&UserName> {
+        let Command::Admin(command) = &self.command else { return None };
+        match &**command {
+            AdminCommand::AddStaff { user, .. } | AdminCommand::Reset { user, .. } => Some(user),
+            _ => None,
+        }
+    }
+}
+
+/// A cell's pending approvals, and the latest decided ones.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::domain) struct Approvals {
+    count: u64,
+    pending: BTreeMap<ApprovalId, Approval>,
+    /// Oldest decision first.
+    decided: Vec<Approval>,
+}
+
+impl Approvals {
+    /// The number of ids used.
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    pub fn get(&self, id: ApprovalId) -> Option<&Approval> {
+        self.pending.get(&id).or_else(|| self.decided.iter().find(|approval| approval.id == id))
+    }
+
+    pub fn pending(&self) -> impl ExactSizeIterator<Item = &Approval> {
+        self.pending.values()
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = &Approval> {
+        self.pending().chain(&self.decided)
+    }
+
+    pub fn has_room_for(&self, proposer: Actor, role: Role) -> bool {
+        let class = |actor, role| (matches!(actor, Actor::Account(_)), role == Role::Admin);
+        let alike = || self.pending().filter(|other| class(other.proposer, other.role) == class(proposer, role));
+        let own_max = match proposer {
+            Actor::Account(_) => PENDING_PER_ACCOUNT_MAX,
+            Actor::Staff(_) => PENDING_PER_STAFF_MAX,
+            Actor::Operator if role == Role::Admin => PENDING_PER_STAFF_MAX,
+            Actor::Operator => PENDING_MAX,
+        };
+        alike().count() < PENDING_MAX && alike().filter(|other| other.proposer == proposer).count() < own_max
+    }
+
+    pub fn next_id(&mut self, cell: CellId) -> ApprovalId {
+        self.count += 1;
+        ApprovalId(self.count * ApprovalId::STRIDE + u64::from(cell.0))
+    }
+
+    pub fn take_pending(&mut self, id: ApprovalId) -> Option<Approval> {
+        self.pending.remove(&id)
+    }
+
+    pub fn insert(&mut self, approval: Approval) {
+        if approval.is_pending() {
+            self.pending.insert(approval.id, approval);
+            return;
+        }
+        if self.decided.len() >= DECIDED_KEPT {
+            self.decided.remove(0);
+        }
+        self.decided.push(approval);
+    }
+
+    /// Makes sure that no id of a `later` state, or of what followed it, is used again.
+    pub fn skip_ids(&mut self, later: &Self, margin: u64) {
+        self.count = self.count.max(later.count) + margin;
+    }
+}

@@ -1,0 +1,239 @@
+//! Describes a command for the record of acts. A deed holds no secret and no personal name, since the journal keeps it.
+
+use serde::{Deserialize, Serialize};
+
+use super::{AdminCommand, Policy, StaffId};
+use crate::domain::{
+    command::Command,
+    money::payments::{Flow, PaymentCommand},
+    oversight::{
+        login::{Holder, LoginAction},
+        protection::ProtectionChange,
+    },
+    retries::references::Key,
+    sportsbook::{BookCommand, HouseTerms, OddsSource},
+    types::{AccountId, MarketId, MarketResult, Minor, Reference},
+};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deed {
+    /// Such as `deposit`.
+    pub action: String,
+    pub account: Option<AccountId>,
+    pub market: Option<MarketId>,
+    pub staff: Option<StaffId>,
+    pub amount: Option<Minor>,
+    pub reference: Option<Reference>,
+    /// The other arguments, in words.
+    pub detail: String,
+}
+
+impl Deed {
+    pub fn new(action: &str) -> Self {
+        Self { action: action.into(), ..Self::default() }
+    }
+
+    /// `None` if the command is not an administrative one.
+    pub fn of(command: &Command) -> Option<Self> {
+        let wallet = |action, account: &AccountId, amount, reference: &Reference| Self {
+            amount,
+            ..Self::new(action).about(Holder::Account(*account)).under(reference)
+        };
+        let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
+        Some(match command {
+            Command::CreateAccount { account, .. } => Self::new("create_account").about(Holder::Account(*account)),
+            Command::Deposit { account, amount, reference } => wallet("deposit", account, Some(*amount), reference),
+            Command::Withdraw { account, amount, reference } => wallet("withdraw", account, Some(*amount), reference),
+            Command::SetCap { account, cap, reference } => wallet("set_cap", account, *cap, reference),
+            Command::SetDiscount { account, discount_bp, reference } => {
+                wallet("set_discount", account, None, reference).with(format!("{discount_bp} basis points"))
+            }
+            Command::CreateMarket { definition, reference }
+            | Command::CreateMarketWith { definition, reference, .. } => {
+                Self::new("create_market").under(reference).with(format!("event {}", definition.event))
+            }
+            Command::PutEvent { event, reference } => {
+                Self::new("put_event").under(reference).with(format!("event {}", event.event))
+            }
+            Command::UpdateMarket { market, reference, .. } => on("update_market", market).under(reference),
+            Command::Open { market } => on("open", market),
+            Command::Suspend { market } => on("suspend", market),
+            Command::TurnInPlay { market, bet_delay_s } => {
+                on("in_play", market).with(format!("bet delay {bet_delay_s} s"))
+            }
+            Command::Reconcile { market } => on("reconcile", market),
+            Command::RemoveRunner { market, runner, factor, reference } => {
+                let factor = format!("{}.{:03} %", factor / 1_000, factor % 1_000);
+                on("remove_runner", market).under(reference).with(format!("runner {runner}, factor {factor}"))
+            }
+            Command::Settle { market, result, reference } => {
+                on("settle", market).under(reference).with(describe(result))
+            }
+            Command::Resettle { market, result, reference } => {
+                on("resettle", market).under(reference).with(describe(result))
+            }
+            Command::Finalise { market } => on("finalise", market),
+            Command::Admin(command) => Self::of_admin(command),
+            Command::Payment(command) => Self::of_payment(command)?,
+            Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
+            Command::Sportsbook(command) => Self::of_sportsbook(command)?,
+            Command::Fund(_)
+            | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::CancelEverywhere { .. }
+            | Command::Execute { .. }
+            | Command::Cancel { .. }
+            | Command::CancelAll { .. }
+            | Command::SetPersistence { .. }
+            | Command::Amend(_)
+            | Command::Marker { .. }
+            | Command::Raise { .. }
+            | Command::TrimJournal { .. }
+            | Command::OpenLog { .. }
+            | Command::Login(_)
+            | Command::By(_)
+            | Command::OpenCase { .. }
+            | Command::Decide(_) => return None,
+        })
+    }
+
+    fn of_admin(command: &AdminCommand) -> Self {
+        let of_staff = |action, staff: &StaffId| Self::new(action).about(Holder::Staff(*staff));
+        match command {
+            AdminCommand::AddStaff { staff, roles, .. } => of_staff("add_staff", staff).with(roles.to_string()),
+            AdminCommand::SetRoles { staff, roles } => of_staff("set_roles", staff).with(roles.to_string()),
+            AdminCommand::DisableStaff { staff } => of_staff("disable_staff", staff),
+            AdminCommand::Reset { holder, .. } => Self::new("reset_login").about(*holder),
+            AdminCommand::SetStanding { account, standing } => {
+                Self::new("set_standing").about(Holder::Account(*account)).with(standing.name().into())
+            }
+            AdminCommand::ReleaseHold { account } => Self::new("release_hold").about(Holder::Account(*account)),
+            AdminCommand::SetPolicy(Policy { four_eyes, payment_threshold, market_threshold, rest_s }) => {
+                let state = if *four_eyes { "on" } else { "off" };
+                Self::new("set_policy").with(format!(
+                    "four eyes {state}, payments above {payment_threshold}, markets above {market_threshold}, \
+                     winnings rest {rest_s} s"
+                ))
+            }
+            AdminCommand::ReviewCase { case, review } => {
+                Self::new(if review.confirms { "confirm_case" } else { "dismiss_case" }).with(format!("case {case}"))
+            }
+            AdminCommand::ReopenLog { cell, epoch, abandoned } => {
+                let abandoned = abandoned.as_deref().unwrap_or("not known");
+                Self::new("reopen_log").with(format!("{cell}, epoch {epoch}, abandoned checkpoint: {abandoned}"))
+            }
+            AdminCommand::Note(deed) => deed.clone(),
+        }
+    }
+
+    fn of_sportsbook(command: &BookCommand) -> Option<Self> {
+        let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
+        Some(match command {
+            BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => return None,
+            BookCommand::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => Self::new("set_sportsbook")
+                .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}")),
+            BookCommand::SetOffer { market, offer: None } => on("end_offer", market),
+            BookCommand::SetOffer { market, offer: Some(offer) } => {
+                let source = if offer.source == OddsSource::Feed { "a feed" } else { "the book" };
+                let (singles, multiples) = (offer.singles_limit, offer.multiples_limit);
+                on("set_offer", market).with(format!("odds from {source}, limits {singles} and {multiples}"))
+            }
+            BookCommand::SetOdds { market, odds } => {
+                let prices = odds.prices.iter().map(|(runner, price)| format!("{runner}: {}", Minor((*price).into())));
+                on("set_odds", market).with(prices.collect::<Vec<_>>().join(", "))
+            }
+        })
+    }
+
+    /// `None` for what the provider causes.
+    fn of_payment(command: &PaymentCommand) -> Option<Self> {
+        let deed = match command {
+            PaymentCommand::Begin(call) => {
+                let action = if call.flow == Flow::Deposit { "begin_deposit" } else { "request_withdrawal" };
+                Self { amount: Some(call.amount), ..Self::new(action).under(&call.reference) }
+            }
+            PaymentCommand::Review { payment, approves, .. } => {
+                let action = if *approves { "approve_withdrawal" } else { "reject_withdrawal" };
+                Self::new(action).with(format!("payment {payment}"))
+            }
+            PaymentCommand::Send(_)
+            | PaymentCommand::Observe(..)
+            | PaymentCommand::Abandon(_)
+            | PaymentCommand::Missing(_) => return None,
+        };
+        Some(deed.about(Holder::Account(command.account())))
+    }
+
+    fn of_protection(change: ProtectionChange) -> Self {
+        match change {
+            ProtectionChange::SetLimit { key, amount } => {
+                Self { amount, ..Self::new("set_limit") }.with(format!("{} per {}", key.kind.name(), key.period.name()))
+            }
+            ProtectionChange::ConfirmLimits => Self::new("confirm_limits"),
+            ProtectionChange::TimeOut { hours } => Self::new("time_out").with(format!("{hours} hours")),
+            ProtectionChange::Exclude { months } => Self::new("exclude").with(format!("{months} months")),
+            ProtectionChange::RequestReturn => Self::new("request_return"),
+        }
+    }
+
+    /// `None` for the steps that only a login's holder takes.
+    pub(in crate::domain) fn of_login(holder: Holder, action: &LoginAction) -> Option<Self> {
+        let deed = match action {
+            LoginAction::SetPassword { .. } => Self::new("set_password"),
+            LoginAction::SetProfile(_) => Self::new("set_profile"),
+            LoginAction::Disable => Self::new("disable_login"),
+            LoginAction::AddKey { .. } => Self::new("add_key"),
+            LoginAction::RemoveKey { id } => Self::new("revoke_key").with(format!("key {id}")),
+            LoginAction::EndSessions { .. } => Self::new("end_sessions"),
+            LoginAction::ClaimName(_)
+            | LoginAction::Begin { .. }
+            | LoginAction::Pause { .. }
+            | LoginAction::Resume { .. }
+            | LoginAction::Finish { .. }
+            | LoginAction::KeepAlive { .. }
+            | LoginAction::Touch { .. }
+            | LoginAction::End { .. }
+            | LoginAction::Enrol { .. }
+            | LoginAction::AddFactor { .. }
+            | LoginAction::RemoveFactor { .. }
+            | LoginAction::SetRecoveryCodes(_)
+            | LoginAction::Redeem { .. } => return None,
+        };
+        Some(deed.about(holder))
+    }
+
+    #[must_use]
+    pub fn about(self, holder: Holder) -> Self {
+        match holder {
+            Holder::Account(account) => Self { account: Some(account), ..self },
+            Holder::Staff(staff) => Self { staff: Some(staff), ..self },
+        }
+    }
+
+    #[must_use]
+    pub fn with(self, detail: String) -> Self {
+        Self { detail, ..self }
+    }
+
+    fn under(self, reference: &Reference) -> Self {
+        Self { reference: Some(reference.clone()), ..self }
+    }
+
+    /// Where the cell stores the command's verdict, if it does.
+    pub(in crate::domain) fn key(&self) -> Option<Key> {
+        let reference = self.reference.as_ref()?;
+        Some(self.account.map_or_else(|| Key::operator(reference), |account| Key::wallet(account, reference)))
+    }
+}
+
+fn describe(result: &MarketResult) -> String {
+    let MarketResult::Fractions(fractions) = result else { return "void".into() };
+    let winners = fractions.iter().filter(|(_, share)| share.numerator > 0).map(|(runner, share)| {
+        if share.numerator == share.denominator {
+            runner.to_string()
+        } else {
+            format!("{runner} ({}/{})", share.numerator, share.denominator)
+        }
+    });
+    format!("winners: {}", winners.collect::<Vec<_>>().join(", "))
+}

@@ -1,0 +1,206 @@
+//! Administration: staff, the four-eyes policy, approvals, the record of acts, and restrictions on accounts.
+//!
+//! An administrative command travels inside [`Command::By`], which names its [`Actor`]. The cell either runs it and
+//! writes its [`Act`] in the same apply, or stores it as an [`Approval`] if the [`Policy`] asks for a second person.
+//!
+//! | State | Cell |
+//! |---|---|
+//! | Staff, and acts that change no cell | [`HOME`] |
+//! | The policy | [`HOME`], which sends it to all others |
+//! | An account's [`Standing`] | The account's, which sends it to all others |
+//! | Approvals and acts | The one where the command takes effect |
+
+mod act;
+mod approval;
+mod deed;
+mod restrictions;
+mod staff;
+mod state;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::{CellId, Cells, ids::kind};
+
+pub use self::{
+    act::{ACTS_KEPT, Act, ActKey, ActOutcome, ActQuery, REASON_CHARS_MAX, validate_reason},
+    approval::{APPROVAL_MS, Approval, ApprovalId, Policy, UNOPPOSED_MS},
+    deed::Deed,
+    restrictions::{HOLD_MS, Standing},
+    staff::{Actor, Role, Roles, STAFF_MAX, Staff, StaffId},
+};
+pub(in crate::domain) use self::{restrictions::Direction, state::AdminState};
+use super::{
+    cases::{Case, CaseId, CaseQuery, Finding, Review},
+    login::{Digest, Holder, UserName},
+};
+use crate::domain::{command::Command, types::AccountId};
+
+/// The cell that holds the staff and the policy.
+pub const HOME: CellId = CellId(0);
+
+/// A command, with who gave it and why.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attributed {
+    pub actor: Actor,
+    /// May be empty.
+    pub reason: String,
+    /// One that has a [`Deed`].
+    pub command: Command,
+}
+
+/// Valid only inside [`Command::By`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminCommand {
+    /// `code` is the hash of the one-time code with which the person sets a password.
+    AddStaff {
+        staff: StaffId,
+        user: UserName,
+        name: String,
+        roles: Roles,
+        code: Digest,
+    },
+    SetRoles {
+        staff: StaffId,
+        roles: Roles,
+    },
+    /// Removes the roles and the login. The record stays, because acts refer to it.
+    DisableStaff {
+        staff: StaffId,
+    },
+    /// Removes the password, factors, sessions and keys, and stores the hash of a one-time code.
+    Reset {
+        holder: Holder,
+        user: UserName,
+        code: Digest,
+    },
+    /// Every cell must have format 11, as for `SetPolicy`.
+    SetStanding {
+        account: AccountId,
+        standing: Standing,
+    },
+    ReleaseHold {
+        account: AccountId,
+    },
+    SetPolicy(Policy),
+    /// Only records an act, whose effect lies outside the cells.
+    Note(Deed),
+    /// Confirming makes the case's hold permanent, and dismissing ends it. A later review replaces an earlier one.
+    ReviewCase {
+        case: CaseId,
+        review: Review,
+    },
+    /// Lets the cell's ledger log continue under a higher epoch. Any other epoch gives `WRONG_STATE`.
+    ReopenLog {
+        cell: CellId,
+        epoch: u32,
+        /// The last known checkpoint of the old history, on one line.
+        abandoned: Option<String>,
+    },
+}
+
+impl AdminCommand {
+    pub fn cell(&self, cells: Cells) -> CellId {
+        match self {
+            Self::Reset { holder, .. } => holder.cell(cells),
+            Self::ReopenLog { cell, .. } => *cell,
+            Self::SetStanding { account, .. } | Self::ReleaseHold { account } => {
+                cells.cell_of(kind::ACCOUNT, account.0)
+            }
+            Self::ReviewCase { case, .. } => case.cell(),
+            Self::AddStaff { .. }
+            | Self::SetRoles { .. }
+            | Self::DisableStaff { .. }
+            | Self::SetPolicy(_)
+            | Self::Note(_) => HOME,
+        }
+    }
+
+    /// The role that may give this command and approve it. Anyone's act can be noted.
+    pub fn role(&self) -> Option<Role> {
+        match self {
+            Self::AddStaff { .. }
+            | Self::SetRoles { .. }
+            | Self::DisableStaff { .. }
+            | Self::Reset { holder: Holder::Staff(_), .. }
+            | Self::ReopenLog { .. }
+            | Self::SetPolicy(_) => Some(Role::Admin),
+            Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
+            Self::SetStanding { .. } | Self::ReleaseHold { .. } | Self::ReviewCase { .. } => Some(Role::Risk),
+            Self::Note(_) => None,
+        }
+    }
+}
+
+/// Approves or rejects a proposal. Repeating it has no further effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decision {
+    pub approval: ApprovalId,
+    pub actor: Actor,
+    /// The actor's, as the gateway knows them.
+    pub roles: Roles,
+    pub approves: bool,
+    pub reason: String,
+}
+
+/// What a node asks of a cell about its administration. Clients cannot send these.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminRequest {
+    /// Returns [`AdminOutcome::Done`].
+    Change {
+        actor: Actor,
+        reason: String,
+        command: Box<AdminCommand>,
+    },
+    /// Returns [`AdminOutcome::Decided`].
+    Decide(Box<Decision>),
+    Read(CellId, AdminQuery),
+    /// Returns [`AdminOutcome::Cases`], with the one case.
+    OpenCase {
+        actor: Actor,
+        finding: Box<Finding>,
+    },
+}
+
+impl AdminRequest {
+    /// `None` for an approval, a case or a market of a cell that does not exist.
+    pub fn cell(&self, cells: Cells) -> Option<CellId> {
+        let cell = match self {
+            Self::Change { command, .. } => command.cell(cells),
+            Self::Decide(decision) => decision.approval.cell(),
+            Self::Read(cell, _) => *cell,
+            Self::OpenCase { finding, .. } => finding.subject.cell(cells)?,
+        };
+        (cell.0 < cells.count()).then_some(cell)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminQuery {
+    Staff,
+    Policy,
+    Approvals,
+    Acts(ActQuery),
+    Cases(CaseQuery),
+    /// Returns [`AdminOutcome::Cases`], which is empty for an unknown case.
+    Case(CaseId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminOutcome {
+    Done,
+    Decided(Box<Approval>),
+    Staff(Vec<StaffView>),
+    Policy(Policy),
+    Approvals(Vec<Approval>),
+    /// Newest first.
+    Acts(Vec<Act>),
+    /// Newest first.
+    Cases(Vec<Case>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StaffView {
+    pub id: StaffId,
+    pub staff: Staff,
+    pub has_password: bool,
+    pub has_factor: bool,
+}

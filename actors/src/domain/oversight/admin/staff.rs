@@ -1,0 +1,122 @@
+//! Staff, their roles, and the actors that an act can name.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::machine::Stamp;
+
+use crate::domain::{
+    listing::validation::{self, InvalidField},
+    oversight::login::UserName,
+    types::AccountId,
+};
+
+/// Includes disabled staff.
+pub const STAFF_MAX: usize = 1_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct StaffId(pub u64);
+
+impl fmt::Display for StaffId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Staff {
+    pub user: UserName,
+    pub name: String,
+    /// They take effect once the person has a second factor.
+    pub roles: Roles,
+    pub created: Stamp,
+}
+
+impl Staff {
+    /// # Errors
+    /// If the name is not one short line.
+    pub fn validate_name(name: &str) -> Result<(), InvalidField> {
+        validation::name("name", name)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Actor {
+    /// Any holder of an operator's token.
+    Operator,
+    Account(AccountId),
+    Staff(StaffId),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    Trader,
+    Payments,
+    Support,
+    Risk,
+    Auditor,
+    Admin,
+}
+
+impl Role {
+    pub const ALL: [Self; 6] = [Self::Trader, Self::Payments, Self::Support, Self::Risk, Self::Auditor, Self::Admin];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Trader => "trader",
+            Self::Payments => "payments",
+            Self::Support => "support",
+            Self::Risk => "risk",
+            Self::Auditor => "auditor",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// A set of roles.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Roles(u8);
+
+impl Roles {
+    pub const NONE: Self = Self(0);
+    pub const ALL: Self = Self::of(&Role::ALL);
+
+    pub const fn of(roles: &[Role]) -> Self {
+        match roles {
+            [] => Self::NONE,
+            [first, rest @ ..] => Self(1 << *first as u8 | Self::of(rest).0),
+        }
+    }
+
+    pub fn has(self, role: Role) -> bool {
+        self.has_any(Self::of(&[role]))
+    }
+
+    pub fn has_any(self, of: Self) -> bool {
+        self.common(of) != Self::NONE
+    }
+
+    #[must_use]
+    pub fn common(self, other: Self) -> Self {
+        Self(self.0 & other.0)
+    }
+
+    pub fn list(self) -> Vec<Role> {
+        Role::ALL.into_iter().filter(|role| self.has(*role)).collect()
+    }
+}
+
+impl FromIterator<Role> for Roles {
+    fn from_iter<I: IntoIterator<Item = Role>>(roles: I) -> Self {
+        Self(roles.into_iter().fold(0, |all, role| all | Self::of(&[role]).0))
+    }
+}
+
+impl fmt::Display for Roles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<&str> = self.list().into_iter().map(Role::name).collect();
+        if names.is_empty() { f.write_str("no role") } else { f.write_str(&names.join(", ")) }
+    }
+}

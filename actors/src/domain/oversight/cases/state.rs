@@ -1,0 +1,94 @@
+//! A cell's cases.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::{CellId, machine::Stamp};
+
+use super::{Case, CaseId, CaseQuery, CaseStatus, DAY_MS, Finding, HOLD_MS, PAGE_MAX, Review, Subject};
+use crate::domain::{
+    oversight::admin::Actor,
+    types::{AccountId, Refusal},
+};
+
+/// Cases that a cell keeps outside its journal.
+pub const CASES_KEPT: usize = 5_000;
+/// New holds per cell in any 60 minutes.
+pub const HOLDS_PER_HOUR_MAX: usize = 100;
+/// A watcher without its state rereads seven days. It must find the cases again, or it would reopen dismissed ones.
+const KEEP_MS: u64 = 8 * DAY_MS;
+const HOUR_MS: u64 = 3_600_000;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::domain) struct Cases {
+    /// The number of ids used.
+    count: u64,
+    all: BTreeMap<CaseId, Case>,
+}
+
+impl Cases {
+    pub fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
+    /// Oldest first.
+    pub fn all(&self) -> impl DoubleEndedIterator<Item = &Case> {
+        self.all.values()
+    }
+
+    pub fn get(&self, id: CaseId) -> Option<&Case> {
+        self.all.get(&id)
+    }
+
+    pub fn repeated_by(&self, finding: &Finding) -> Option<&Case> {
+        self.all().rev().find(|case| finding.repeats(&case.finding))
+    }
+
+    pub fn open(&mut self, now: Stamp, cell: CellId, opened_by: Actor, finding: Finding) -> Result<Case, Refusal> {
+        if self.all.len() >= CASES_KEPT {
+            let expendable = self.all().filter(|case| now >= case.opened.saturating_add(KEEP_MS) && !case.holds(now));
+            let evicted = expendable.min_by_key(|case| case.status() == CaseStatus::Open);
+            let id = evicted.ok_or(Refusal::TooManyCases)?.id;
+            self.all.remove(&id);
+        }
+        let last_hour = self.all().rev().take_while(|case| now < case.opened.saturating_add(HOUR_MS));
+        let may_hold = last_hour.filter(|case| case.hold_lapses.is_some()).count() < HOLDS_PER_HOUR_MAX;
+        let hold_lapses = (finding.hold && may_hold).then(|| now.saturating_add(HOLD_MS));
+        self.count += 1;
+        let id = CaseId(self.count * CaseId::STRIDE + u64::from(cell.0));
+        let case = Case { id, finding, opened: now, opened_by, hold_lapses, review: None };
+        self.all.insert(id, case.clone());
+        Ok(case)
+    }
+
+    pub fn review(&mut self, now: Stamp, id: CaseId, review: Review) -> Result<Case, Refusal> {
+        let case = self.all.get_mut(&id).ok_or(Refusal::UnknownCase)?;
+        case.review = Some((review, now));
+        Ok(case.clone())
+    }
+
+    pub fn holds(&self, now: Stamp, account: AccountId) -> bool {
+        self.all().any(|case| case.finding.subject == Subject::Account(account) && case.holds(now))
+    }
+
+    /// Newest first.
+    pub fn find(&self, query: &CaseQuery) -> Vec<Case> {
+        self.all().rev().filter(|case| query.selects(case)).take(query.limit.min(PAGE_MAX) as usize).cloned().collect()
+    }
+
+    /// Takes over the cases that only a `later` state has, and its confirmations, and returns them. Dismissals are not
+    /// taken over, since a restore may be meant to undo an intruder's changes.
+    pub fn tighten_as_in(&mut self, later: &Self) -> Vec<Case> {
+        self.count = self.count.max(later.count);
+        let is_stricter = |case: &&Case| match self.get(case.id) {
+            None => true,
+            Some(own) => case.status() == CaseStatus::Confirmed && own.status() != CaseStatus::Confirmed,
+        };
+        let mut taken: Vec<Case> = later.all().filter(is_stricter).cloned().collect();
+        for case in &mut taken {
+            case.review.take_if(|(review, _)| !review.confirms);
+            self.all.insert(case.id, case.clone());
+        }
+        taken
+    }
+}

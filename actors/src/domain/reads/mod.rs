@@ -1,0 +1,11 @@
+//! Read models: what clients see of accounts, markets and results.
+//!
+//! - [`views`]: accounts, markets and feed deltas.
+//! - [`market_data`], [`tape`]: positions, depth, price history and trades.
+//! - [`cleared`], [`bet_result`]: results in settled markets.
+
+pub(super) mod bet_result;
+pub mod cleared;
+pub mod market_data;
+pub(super) mod tape;
+pub mod views;

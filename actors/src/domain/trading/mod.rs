@@ -1,0 +1,14 @@
+//! The arithmetic of an order book.
+//!
+//! - [`ladder`]: the valid prices. [`book`]: one runner's unmatched orders.
+//! - [`cross`]: offers derived from the other runners. [`auction`]: the starting price.
+//! - [`position`]: an account's exposure. [`reserve`]: the margin that covers non-runners.
+//! - [`settlement`]: winnings, commission and reductions.
+
+pub(super) mod auction;
+pub mod book;
+pub mod cross;
+pub mod ladder;
+pub mod position;
+pub(super) mod reserve;
+pub mod settlement;

@@ -1,0 +1,35 @@
+//! What clients and servers agree on.
+//!
+//! - [`json`]: request and response bodies of the HTTP API.
+//! - [`problem`]: errors as HTTP status, code and message.
+//! - [`frames`]: messages and framing of the native QUIC protocol.
+//! - [`bounds`]: size limits on a single request.
+//! - [`events`], [`cursor`]: the event stream.
+//! - [`log`]: leaves, checkpoints and proofs of the ledger log.
+//! - [`feed`]: a feed's image with definition and missed trades.
+//! - [`book`]: rebuilds a market's book from a feed.
+//! - [`order_pages`]: pages through an account's orders.
+//! - [`decimal`]: exact decimal numbers.
+//! - [`cell_name`]: the names of cells in the status and the metrics.
+//! - [`diagnosis`]: specific messages for refused market operations.
+//! - [`rule_texts`]: wording shared by the OpenAPI document and `ctl`.
+
+pub mod book;
+pub mod bounds;
+#[doc(hidden)]
+pub mod cell_name;
+#[doc(hidden)]
+pub mod cursor;
+pub mod decimal;
+#[doc(hidden)]
+pub mod diagnosis;
+pub mod events;
+pub mod feed;
+pub mod frames;
+pub mod json;
+pub mod log;
+pub mod order_pages;
+pub mod payments;
+pub mod problem;
+#[doc(hidden)]
+pub mod rule_texts;

@@ -1,0 +1,19 @@
+//! Operating system and process facilities.
+//!
+//! - [`allocator`]: the global allocator.
+//! - [`descriptors`]: the file descriptor limit, and the clients' share of it.
+//! - [`files`]: durable writes of keys, configuration and records.
+//! - [`ports`]: reserves loopback ports for local clusters and tests.
+//! - [`signals`]: shutdown signals.
+//! - [`threads`]: front-end threads, and their calls to the working thread.
+//! - [`world`]: the real clock, entropy, runtime and process exit behind the seam.
+
+pub mod allocator;
+pub mod descriptors;
+pub mod files;
+#[doc(hidden)]
+pub mod ports;
+pub mod signals;
+#[doc(hidden)]
+pub mod threads;
+pub mod world;

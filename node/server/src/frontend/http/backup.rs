@@ -1,0 +1,52 @@
+//! Handlers for the backup and for resuming. The route table admits only the operator, and confirms the token.
+
+use bytes::Bytes;
+use hyper::StatusCode;
+
+use super::{input::Input, reply::Reply, routes::BackupRoute};
+use crate::{
+    frontend::service::Api,
+    protocol::{
+        json::{
+            Empty,
+            backup::{BackupReport, Resume, Resumed},
+        },
+        problem::Problem,
+    },
+};
+
+/// A restorable point comes from the leaders' clocks, which may be ahead of this node's.
+const AHEAD_MS_MAX: u64 = 60_000;
+
+pub(super) async fn serve(api: &Api, route: BackupRoute, input: &Input<'_>) -> Result<Reply, Problem> {
+    let backup = api.backup()?;
+    match route {
+        BackupRoute::Pull => {
+            let response = backup.pull(Bytes::copy_from_slice(input.body)).await?;
+            return Ok(Reply::text(StatusCode::OK, "application/octet-stream", response));
+        }
+        BackupRoute::Report => {
+            let BackupReport { restorable_at } = input.json()?;
+            if restorable_at > api.clock.now_ms() + AHEAD_MS_MAX {
+                return Err(Problem::invalid("`restorable_at` is in the future."));
+            }
+            backup.report(Some(restorable_at)).await?;
+        }
+        BackupRoute::Forget => backup.report(None).await?,
+        BackupRoute::Resume => {
+            let (Resume { stopped }, hold) = (input.json()?, backup.hold());
+            if let Some(hold) = &hold {
+                if !stopped.trim().eq_ignore_ascii_case(&hold.cluster) {
+                    return Err(Problem::invalid(format!(
+                        "This exchange was restored from cluster {}; stop that for good, and name it as stopped.",
+                        hold.cluster
+                    )));
+                }
+                backup.resume().await?;
+                tracing::warn!(stopped = hold.cluster, "the operator has resumed the restored exchange");
+            }
+            return Ok(Reply::json(200, &Resumed { was_held: hold.is_some() }));
+        }
+    }
+    Ok(Reply::json(200, &Empty {}))
+}

@@ -1,0 +1,6 @@
+//! Real processes are backed up, destroyed and restored.
+
+mod continuous;
+mod damage;
+mod point_in_time;
+mod s3;

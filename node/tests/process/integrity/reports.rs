@@ -1,0 +1,108 @@
+//! The reports' totals against the audit, and their text in a spreadsheet.
+
+use std::process::{Command, Output};
+
+use serde_json::{Value, json};
+
+use crate::support::{PROGRAM, client::Caller, eventually, exchange::Exchange};
+
+fn run(caller: &Caller, args: &[&str]) -> Output {
+    let mut command = Command::new(PROGRAM);
+    command.arg("report").args(args).env("STAKEHOLD_URL", &caller.url).env("STAKEHOLD_TOKEN", &caller.token);
+    command.output().unwrap()
+}
+
+fn report(caller: &Caller, args: &[&str]) -> String {
+    let output = run(caller, args);
+    assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// A column's total, in hundredths unless it is the count.
+fn total(csv: &str, column: &str) -> i64 {
+    let at = csv.lines().next().unwrap().split(',').position(|name| name == column).unwrap();
+    let totals = csv.lines().find(|line| line.starts_with("total,")).unwrap_or_else(|| panic!("{csv}"));
+    totals.split(',').nth(at).unwrap().replace('.', "").parse().unwrap()
+}
+
+/// Two markets with a bet each. One has a non-runner and is resettled, and the other stays open.
+async fn trade(exchange: &Exchange) -> Value {
+    let (operator, backer, layer) =
+        (&exchange.operator, exchange.customer(7, 50_000).await, exchange.customer(8, 90_000).await);
+    let runners = json!([{"id": 1, "name": "@A"}, {"id": 2, "name": "B, \"b\""}, {"id": 3, "name": "C"}]);
+    let mut paths = Vec::new();
+    for event in [1, 2] {
+        let market = operator
+            .post("/v1/markets", json!({"event": event, "name": "=1+1", "commission_bp": 500, "runners": runners}))
+            .await;
+        let path = format!("/v1/markets/{}", market["market"]);
+        operator.post(&format!("{path}/open"), json!({})).await;
+        for (caller, side) in [(&layer, "LAY"), (&backer, "BACK")] {
+            let order = json!({"runner": 1, "side": side, "price": 350, "size": 1_001, "reference": "-2;=cmd"});
+            caller.post(&format!("{path}/orders"), order).await;
+        }
+        paths.push(path);
+    }
+    operator.ctl_text(&["markets", "remove-runner", &paths[0][12..], "3", "--factor", "10"]);
+    operator.post(&format!("{}/settle", paths[0]), json!({"winners": [2]})).await;
+    let correct = async || operator.code("POST", &format!("{}/resettle", paths[0]), json!({"winners": [1]})).await;
+    eventually("the correction", async || correct().await == "OK").await;
+    eventually("the payout", async || backer.get("/v1/accounts/me").await["available"].as_i64() > Some(50_000)).await;
+    backer.post("/v1/accounts/me/withdraw", json!({"amount": 123, "reference": "+w"})).await;
+    backer.post("/v1/accounts/me/time-out", json!({"hours": 24})).await;
+    operator.post("/v1/cases", json!({"rule": "traffic", "at": 1, "summary": " =A1"})).await;
+    eventually("all money has arrived", async || operator.get("/v1/audit").await["in_flight"] == 0).await;
+    operator.get("/v1/audit").await
+}
+
+#[tokio::test]
+async fn totals_equal_the_audit_and_text_stays_text() {
+    let exchange = Exchange::start(1, &[]).await;
+    let (audit, auditor) = (trade(&exchange).await, exchange.staff("auditor", &["auditor"]).await);
+    let of = |kind| report(&auditor, &[kind]);
+    let (payments, revenue, liability, wagers) = (of("payments"), of("revenue"), of("liability"), of("wagers"));
+    assert_eq!(total(&payments, "deposit") - total(&payments, "withdrawal"), audit["external"]);
+    assert!(total(&revenue, "commission") > 0 && total(&liability, "margin") > 0);
+    assert_eq!(total(&revenue, "commission"), audit["commission"]);
+    assert_eq!(total(&revenue, "rounding") + total(&revenue, "cross"), audit["rounding"]);
+    for column in ["available", "margin", "held", "owed", "clearing", "in_flight"] {
+        assert_eq!(total(&liability, column), audit[column], "{column}");
+    }
+    assert_eq!(total(&liability, "liability") + total(&revenue, "revenue"), audit["external"]);
+    assert_eq!(["count", "stake", "liability"].map(|column| total(&wagers, column)), [4, 4_004, 2 * (1_001 + 2_502)]);
+
+    let (results, voids, cases) = (of("results"), of("voids"), of("cases"));
+    assert_eq!([&results, &voids, &cases, &of("limits")].map(|csv| total(csv, "count")), [2, 2, 1, 1]);
+    for (csv, text) in [
+        (&wagers, r#","'-2;=cmd""#),
+        (&payments, r#",0.00,1.23,"'+w""#),
+        (&results, r#","'=1+1",SETTLED,1,"B, ""b"" (2)",10.01"#),
+        (&voids, r#",RESETTLED,2,"'@A (1)","#),
+        (&voids, r#",NON_RUNNER,0,"C (3), factor 10.000 %","#),
+        (&cases, r#","' =A1","#),
+        (&of("acts"), r#",operator,"resettle","#),
+    ] {
+        assert!(csv.contains(text), "{text} is not in\n{csv}");
+    }
+
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("export").to_str().unwrap().to_owned();
+    auditor.ctl_text(&["log", "export", &export]);
+    let without_period = |csv: &str| csv.split("\nto,").next().unwrap().to_owned();
+    for (kind, live) in [("payments", &payments), ("revenue", &revenue), ("wagers", &wagers), ("voids", &voids)] {
+        let exported = report(&auditor, &[kind, "--export", &export]);
+        assert_eq!(exported, report(&auditor, &[kind, "--export", &export]));
+        assert_eq!(without_period(&exported), without_period(live));
+    }
+    let scan = Command::new(PROGRAM).args(["watch", "scan", &export, "--json"]).output().unwrap();
+    assert!(
+        serde_json::from_slice::<Value>(&scan.stdout).unwrap()["events"].as_u64() > Some(wagers.lines().count() as u64)
+    );
+
+    let idle = "entry,time,count,market,commission,rounding,cross,sportsbook,revenue\r\nno activity,,0,,,,,,\r\n\
+                from,2020-01-01T00:00:00.000Z,,,,,,,\r\nto,2020-01-02T00:00:00.000Z,,,,,,,\r\n";
+    assert_eq!(report(&auditor, &["revenue", "--from", "2020-01-01", "--to", "2020-01-02"]), idle);
+    assert!(report(&auditor, &["wagers", "--from", "2999-01-01"]).contains("no activity"));
+    let refused = run(&exchange.customer(9, 1).await, &["wagers"]);
+    assert!(!refused.status.success() && refused.stdout.is_empty());
+}

@@ -1,0 +1,173 @@
+//! Payments from the customer's request to the provider's books.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+use stakehold::protocol::payments::generic::{Order, Status};
+use stakehold_actors::domain::{payments::Flow, types::Minor};
+
+use crate::{
+    payments::site::{ME, Site, id},
+    support::{PROGRAM, eventually, exchange::order},
+};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_chargeback_of_a_partly_lost_deposit_leaves_a_debt_and_one_case() {
+    let site = Site::start(1).await;
+    let deposit = site.deposit(5_000).await;
+    let (winner, market) = (site.exchange.customer(8, 3_000).await, site.exchange.market().await);
+    site.customer.post(&format!("{market}/orders"), order("BACK", 3_000)).await;
+    winner.post(&format!("{market}/orders"), order("LAY", 3_000)).await;
+    site.operator().post(&format!("{market}/settle"), json!({"winners": [2]})).await;
+    assert_eq!(site.wallet().await, [2_000, 0]);
+
+    site.provider.with_books(|books, now| books.reverse(now, id(&deposit), Minor(5_000), true));
+    for _ in 0..2 {
+        assert_eq!(site.reconcile().await["succeeded"], true);
+        assert_eq!(site.wallet().await, [0, 3_000]);
+        let cases =
+            Vec::from_iter(site.cases().await.iter().map(|case| json!([case["rule"], case["account"], case["held"]])));
+        assert_eq!(cases, [json!(["chargeback", 7, true])]);
+    }
+    let withdrawals = format!("{ME}/payments/withdrawals");
+    assert_eq!(site.customer.code("POST", &withdrawals, json!({"amount": 1})).await, "WITHDRAWAL_HELD");
+    assert_eq!(site.operator().get("/v1/audit").await["conserved"], true);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payout_that_times_out_is_paid_once_and_never_failed_while_nodes_die() {
+    let mut site = Site::start(3).await;
+    site.deposit(5_000).await;
+    site.provider.stall(true);
+    let withdrawal = site.withdraw(2_000).await;
+    eventually("the provider has paid", async || site.provider.with_books(|books, _| books.balance()) == Minor(3_000))
+        .await;
+    for node in [2, 1, 0] {
+        site.exchange.cluster.kill(node);
+        site.exchange.cluster.launch(node).unwrap();
+        site.exchange.cluster.wait_ready(node).await.unwrap();
+    }
+    eventually("a timeout", async || {
+        let logs = site.exchange.cluster.nodes().iter().map(|node| std::fs::read_to_string(node.log()).unwrap());
+        logs.collect::<String>().contains("does not answer in time")
+    })
+    .await;
+    site.await_status(&withdrawal, "SENDING").await;
+    assert_eq!(site.wallet().await, [3_000, 0]);
+    let reject = format!("/v1/accounts/7/payments/{}/reject", withdrawal["payment"]);
+    assert_eq!(site.operator().code("POST", &reject, json!({})).await, "PAYMENT_DECIDED");
+
+    site.provider.stall(false);
+    site.await_status(&withdrawal, "PAID").await;
+    assert_eq!((site.wallet().await, site.provider.with_books(|books, _| books.records().count())), ([3_000, 0], 2));
+    site.assert_books_agree().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn withdrawals_are_approved_listed_and_reported() {
+    let site = Site::start(1).await;
+    let (operator, deposit) = (site.operator(), site.deposit(9_000).await);
+    site.provider.send_webhooks_to(vec![operator.url.clone()], None).unwrap();
+    assert_eq!(site.customer.code("POST", &format!("{ME}/withdraw"), json!({"amount": 1})).await, "FORBIDDEN");
+    let (approved, rejected) = (site.withdraw(4_000).await, site.withdraw(1_000).await);
+    let waiting = operator.ctl_json(&["payments", "list", "--status", "awaiting-approval"]);
+    assert_eq!(waiting["payments"], json!([rejected, approved]));
+    assert_eq!(operator.get("/v1/audit").await["held"], 5_000);
+    operator.ctl_text(&["payments", "approve", "7", &approved["payment"].to_string()]);
+    assert!(operator.ctl_text(&["payments", "reject", "7", &rejected["payment"].to_string()]).contains("failed"));
+    site.await_status(&approved, "PAID").await;
+    site.provider.with_books(|books, now| books.reverse(now, id(&deposit), Minor(500), false));
+    site.reconcile().await;
+    assert_eq!(site.wallet().await, [4_500, 0]);
+    site.assert_books_agree().await;
+    assert!(operator.ctl_text(&["acts"]).contains("reject"));
+
+    let report = Command::new(PROGRAM)
+        .args(["report", "payments"])
+        .envs([("STAKEHOLD_URL", &operator.url), ("STAKEHOLD_TOKEN", &operator.token)])
+        .output()
+        .unwrap();
+    let report = String::from_utf8(report.stdout).unwrap();
+    for (sums, payment, kind) in
+        [("90.00,0.00", &deposit, "DEPOSIT"), ("0.00,40.00", &approved, "PAYOUT"), ("-5.00,0.00", &deposit, "REFUND")]
+    {
+        assert!(report.contains(&format!(r#",7,{sums},"{}","{kind}""#, id(payment))), "{report}");
+    }
+    assert!(report.contains(",85.00,40.00,") && !report.contains(id(&rejected)), "{report}");
+
+    // The list of all accounts is paged across cells.
+    for account in 1..=4 {
+        operator.post("/v1/accounts", json!({"account": account, "name": "Customer"})).await;
+        operator.post(&format!("/v1/accounts/{account}/payments/deposits"), json!({"amount": 1})).await;
+    }
+    let (mut page, mut accounts) = (operator.get("/v1/payments?limit=2").await, Vec::new());
+    loop {
+        accounts
+            .extend(page["payments"].as_array().unwrap().iter().map(|payment| payment["account"].as_u64().unwrap()));
+        let Some(cursor) = page["next"].as_str() else { break };
+        page = operator.get(&format!("/v1/payments?limit=2&cursor={cursor}")).await;
+    }
+    assert_eq!(accounts, [4, 3, 2, 1, 7, 7, 7]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn four_eyes_apply_to_a_deposit_and_staff_do_not_see_its_checkout() {
+    let site = Site::start(1).await;
+    let clerk = site.exchange.staff("a", &["payments", "admin"]).await;
+    site.exchange.staff("b", &["admin"]).await;
+    site.operator().ctl_text(&["policy", "set", "--four-eyes", "on", "--payment-threshold", "10.00"]);
+    let begin = async |reference| {
+        site.customer
+            .send("POST", &format!("{ME}/payments/deposits"), &json!({"amount": 1_001, "reference": reference}))
+            .await
+            .1
+    };
+    for (reference, verb) in [("no", "reject"), ("yes", "approve")] {
+        let approval = begin(reference).await["error"]["approval"].as_u64().unwrap();
+        assert_eq!(begin(reference).await["error"]["approval"], approval);
+        clerk.post(&format!("/v1/approvals/{approval}/{verb}"), json!({})).await;
+    }
+    assert_eq!(begin("no").await["error"]["code"], "APPROVAL_REJECTED");
+    eventually("a checkout", async || begin("yes").await["checkout"].is_string()).await;
+    let listed = clerk.get("/v1/payments").await["payments"].as_array().unwrap().clone();
+    assert_eq!(
+        Vec::from_iter(listed.iter().map(|one| json!([one["status"], one["checkout"]]))),
+        [json!(["OPEN", null])]
+    );
+
+    site.customer.post(&format!("{ME}/time-out"), json!({"hours": 24})).await;
+    site.await_status(&listed[0], "FAILED").await;
+    assert_eq!(site.provider.with_books(|books, _| books.get(id(&listed[0])).unwrap().status), Status::Failed);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reconciliation_opens_one_case_for_each_difference() {
+    let site = Site::start(1).await;
+    let (altered, lost) = (site.deposit(1_000).await, site.deposit(2_000).await);
+    let forgotten = format!("7-{:032x}", 1);
+    site.provider.with_books(|books, now| {
+        books.change(now, id(&altered), |record| record.amount = Minor(9_000));
+        // No longer one of the exchange's ids, so each side has a payment that the other lacks.
+        books.change(now, id(&lost), |record| record.reference = "shop-1".into());
+        let order = Order {
+            reference: forgotten,
+            flow: Flow::Withdrawal,
+            account: 7,
+            amount: Minor(300),
+            currency: "GBP".into(),
+        };
+        books.create(now, order.clone());
+        books.create(now, Order { reference: "unpaid".into(), flow: Flow::Deposit, ..order });
+    });
+    for _ in 0..2 {
+        let report = site.reconcile().await;
+        let counts = ["compared", "mismatched", "only_at_provider", "only_at_exchange", "succeeded"]
+            .map(|field| report[field].clone());
+        assert_eq!(Value::from_iter(counts), json!([4, 1, 2, 1, false]));
+        let mut cases =
+            Vec::from_iter(site.cases().await.iter().map(|case| (case["account"].as_u64(), case["held"] == true)));
+        cases.sort_unstable();
+        assert_eq!(cases, [(None, false), (Some(7), false), (Some(7), false), (Some(7), true)]);
+    }
+    assert_eq!(site.wallet().await, [3_000, 0]);
+}

@@ -1,0 +1,9 @@
+//! Payments through a provider. `rules` and `restore` drive one cell. The others run real processes against the fake
+//! provider on loopback.
+
+mod cluster;
+mod restore;
+mod rig;
+mod rules;
+mod site;
+mod webhooks;

@@ -1,0 +1,41 @@
+//! Payments in a cell that is restored to an earlier time.
+
+use stakehold_actors::domain::payments::{Facts, Flow, PaymentCommand, PaymentStatus, Step};
+use stakehold_raft::Out;
+
+use crate::payments::rig::{HOUR_MS, Rig, captured};
+
+#[test]
+fn a_restored_cell_takes_over_what_the_provider_may_know_and_sends_nothing_twice() {
+    let (mut old, _) = Rig::funded(5_000);
+    let [sent_later, rejected_later] = [1_000, 500].map(|amount| old.begin(Flow::Withdrawal, amount).unwrap());
+    let mut rig = old.clone();
+    old.pay(PaymentCommand::Send(sent_later.id)).unwrap();
+    old.review(&rejected_later, false).unwrap();
+    let deposit = old.begin(Flow::Deposit, 700).unwrap();
+    old.observe(&deposit, captured());
+    let payout = old.sending(2_000);
+    old.observe(&payout, captured());
+    let unsent = old.begin(Flow::Withdrawal, 1).unwrap();
+
+    rig.now += 30 * HOUR_MS;
+    rig.cell.recover(rig.now, Some(&old.cell), &mut Out::new([].into()));
+    assert_eq!(rig.steps(), [Step::Fetch; 3]);
+    assert_eq!(rig.status(&rejected_later), PaymentStatus::AwaitingApproval);
+    assert_eq!(rig.cell.payment_by_id(unsent.id), None);
+    assert_eq!(rig.money(), [1_500, 0, 3_500, 5_000]);
+    for payment in [&sent_later, &deposit, &payout] {
+        rig.observe(payment, captured());
+    }
+    assert_eq!((rig.money(), rig.cases()), ([2_200, 0, 500, 2_700], vec![]));
+}
+
+#[test]
+fn a_payout_that_the_backup_lacks_is_learnt_from_the_provider() {
+    let (mut rig, _) = Rig::funded(5_000);
+    let withdrawal = rig.begin(Flow::Withdrawal, 1_000).unwrap();
+    rig.cell.recover(rig.now, None, &mut Out::new([].into()));
+    assert_eq!(rig.steps(), []);
+    rig.observe(&withdrawal, Facts::default());
+    assert_eq!((rig.status(&withdrawal), rig.steps()), (PaymentStatus::Sending, vec![Step::Fetch]));
+}

@@ -1,8 +1,0 @@
-//! Security features, tested with real processes.
-
-mod encryption;
-mod exchange;
-mod four_eyes;
-mod logins;
-mod recovery;
-mod rights;
