@@ -183,7 +183,8 @@ fn resolve_alias(directive: &str) -> Vec<String> {
     let mut directives = Vec::new();
     for path in aliased.as_deref().into_iter().chain([path]) {
         directives.extend(PACKAGES.map(|package| format!("{package}::{path}")));
-        // Targets match by prefix, and the longest wins. A filter that names `server::kernel` must beat one for `server`.
+        // The kernel lives in the actors crate. Targets match by prefix and the longest wins, so a directive for all of
+        // `server` gets a shorter prefix than one for the kernel alone.
         let (prefix, rest) = path.split_at(path.find(['[', '=']).unwrap_or(path.len()));
         if "server::kernel".starts_with(prefix) {
             let module = if prefix == "server::kernel" { "kernel" } else { "k" };

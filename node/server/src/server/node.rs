@@ -328,6 +328,11 @@ impl Node {
     /// served by the new leaders, which this node's exit does not disturb.
     async fn drain(self) {
         tracing::info!(node = %self.config.node, "draining");
+        if self.permit_granted.is_cancelled() {
+            // The node is empty. While its last requests finish, the other founders must not take it in as a node that
+            // lost its data: it would then found with an incarnation that they have replaced.
+            self.mesh.close().await;
+        }
         // Readiness fails from now on, and a load balancer needs the delay to notice.
         let delay = if self.permit_granted.is_cancelled() { Duration::ZERO } else { self.config.drain_delay };
         tokio::join!(self.kernel.host.drain(self.config.drain), tokio::time::sleep(delay));
