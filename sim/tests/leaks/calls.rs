@@ -131,7 +131,9 @@ fn carries(function: &str) -> bool {
     // C has no paths.
     let Some(krate) = crate_of(function) else { return true };
     let noted_by = ["leaks::calls::", "leaks::interposed::", "<leaks::interposed::"];
-    CARRIERS.contains(&krate) || noted_by.iter().any(|own| function.starts_with(own))
+    // Tokio draws all its seeds through this function, which the compiler may or may not inline.
+    let draws_for_tokio = function == "tokio::loom::std::rand::seed";
+    CARRIERS.contains(&krate) || draws_for_tokio || noted_by.iter().any(|own| function.starts_with(own))
 }
 
 /// The crate that a function is from: `<a::B as c::D>::e` is from `a`, and `<T as c::D>::e` from `c`.
