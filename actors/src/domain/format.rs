@@ -104,5 +104,13 @@ pub const FILED_WHEN_SETTLED: u16 = 11;
 /// Nodes keep the history and the calendar of the traffic forecast in the meta cell.
 pub const FORECAST: u16 = 11;
 
+/// Stricter rules for [payments](super::money::payments), and withdrawals that staff pay.
+#[doc(hidden)]
+pub const PAYMENT_SAFEGUARDS: u16 = 12;
+
+/// Stricter rules for [approvals](super::oversight::admin) and [cases](super::oversight::cases).
+#[doc(hidden)]
+pub const OVERSIGHT_SAFEGUARDS: u16 = 12;
+
 /// The newest format that this release supports.
-pub const NEWEST: u16 = 11;
+pub const NEWEST: u16 = 12;
