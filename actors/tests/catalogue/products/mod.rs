@@ -82,7 +82,11 @@ impl Table {
     }
 
     fn of(definition: MarketDefinition, options: MarketOptions) -> Self {
-        let mut rig = Rig::new(format::NEWEST);
+        Self::in_format(format::NEWEST, definition, options)
+    }
+
+    fn in_format(format: u16, definition: MarketDefinition, options: MarketOptions) -> Self {
+        let mut rig = Rig::new(format);
         for account in [3, 4].map(AccountId) {
             rig.add_account(account);
         }

@@ -211,7 +211,7 @@ fn a_program_of_the_first_release_gets_only_variants_that_it_knows() {
 /// The snapshot has a house position, an auction's result and a waiting order.
 #[test]
 fn the_encoding_of_both_products_is_stable() {
-    let mut table = Table::crossed(2);
+    let mut table = Table::in_format(format::BETTING_PRODUCTS, definition(2), options(None, true));
     table.place(1, &[limit(1, Back, 185, 9_000), sp(2, Back, None, 100)]).unwrap();
     table.place(2, &[limit(2, Back, 216, 1_000), sp(1, Lay, Some(900), 1_000)]).unwrap();
     table.rig.ok(Command::TurnInPlay { market: table.id, bet_delay_s: 5 });
