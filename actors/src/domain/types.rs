@@ -8,6 +8,8 @@ use serde::{
 };
 use smol_str::SmolStr;
 
+use super::money::decimals::Decimals;
+
 /// Money: an integer count of the currency's minor unit (pence, cents). Overflow is a bug, because
 /// every amount that comes in is bounded by [`Minor::MAX_AMOUNT`]: every build profile checks for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -78,9 +80,7 @@ impl Sum for Minor {
 
 impl fmt::Display for Minor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sign = if self.0 < 0 { "-" } else { "" };
-        let (units, rest) = (self.0.unsigned_abs() / 100, self.0.unsigned_abs() % 100);
-        f.pad(&format!("{sign}{units}.{rest:02}"))
+        f.pad(&Decimals::shown().format(self.0))
     }
 }
 

@@ -2,7 +2,7 @@
 
 import { ApiError, forgetToken, get, setToken, token } from "./core/api.js";
 import { h } from "./core/dom.js";
-import { messageOf } from "./core/format.js";
+import { currency, messageOf } from "./core/format.js";
 import { loadRights } from "./core/rights.js";
 import { loadMe, takeFarewell } from "./core/session.js";
 import { store } from "./core/store.js";
@@ -35,6 +35,7 @@ export async function signIn(root) {
     try {
       await loadRights();
       await loadMe();
+      currency.decimals = (await get("/currency")).decimals;
       if (store.me.account != null) store.account = await get("/accounts/me");
       return;
     } catch (error) {

@@ -114,15 +114,9 @@ fn command() -> clap::Command {
 
 /// Parses the process's arguments and runs the subcommand.
 pub fn run() -> ExitCode {
-    let cli = match command().try_get_matches().and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches)) {
+    let cli = match parse_in_currency() {
         Ok(cli) => cli,
-        // `use_stderr` is false for --help and --version.
-        Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
-            // If printing fails, the exit code still reports the error.
-            let _ = print(usage_error(&error));
-            return ExitCode::from(2);
-        }
-        Err(error) => error.exit(),
+        Err(code) => return code,
     };
     let done = match cli.command {
         Command::Dev(DevCommand { args, groups }) => dev::run_with(&args, groups),
@@ -152,6 +146,29 @@ pub fn run() -> ExitCode {
             logging::print_error(&sentence);
             ExitCode::FAILURE
         }
+    }
+}
+
+/// The value of an amount depends on the currency of the cluster, which the same line names.
+fn parse_in_currency() -> Result<Cli, ExitCode> {
+    let (cli, has_amount) = ctl::parse::provisionally(parse);
+    let cli = cli?;
+    if let Command::Ctl(line) = &cli.command {
+        on_runtime(ctl::learn_decimals(line, has_amount))?;
+    }
+    if has_amount { parse() } else { Ok(cli) }
+}
+
+fn parse() -> Result<Cli, ExitCode> {
+    match command().try_get_matches().and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches)) {
+        Ok(cli) => Ok(cli),
+        // `use_stderr` is false for --help and --version.
+        Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
+            // If printing fails, the exit code still reports the error.
+            let _ = print(usage_error(&error));
+            Err(ExitCode::from(2))
+        }
+        Err(error) => error.exit(),
     }
 }
 

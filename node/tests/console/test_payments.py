@@ -38,3 +38,13 @@ def test_a_new_customer_deposits_and_withdraws_and_the_operator_approves_and_rec
     tabs(page).filter(has_text="Payments").click()
     inspect(page, "payments")
     assert dev.get(f"/accounts/{created['account']}")["owed"] == 160_000
+
+
+def test_amounts_are_typed_and_shown_in_the_decimals_of_the_currency(dev, new_page):
+    created = dev.post("/accounts", name="Yen")
+    page = new_page()
+    page.route("**/v1/currency", lambda route: route.fulfill(json={"currency": "JPY", "decimals": 0}))
+    page.goto(f"{dev.urls[1]}/console/#/payments?token={created['token']}")
+    act(page, "Deposit", "Deposit", {"Amount": "¥1,500"})
+    expect(page.get_by_role("link", name="Pay 1,500", exact=True)).to_be_visible()
+    assert dev.get(f"/accounts/{created['account']}/payments")["payments"][0]["amount"] == 1500

@@ -138,13 +138,14 @@ def free_ports(count):
 
 @pytest.fixture(scope="session")
 def serve_cluster(tmp_path_factory):
-    """Starts one `serve` process for each list of flags."""
+    """Starts one `serve` process for each list of flags. `init_flags` are added to those of `init`."""
     program = Path(os.environ["STAKEHOLD_BIN"]).resolve()
 
     @contextmanager
-    def start(flags):
+    def start(flags, init_flags=()):
         directory, port = tmp_path_factory.mktemp("serve") / "cluster", str(free_ports(len(flags)))
         init = [program, "init", "--json", "--dir", directory, "--nodes", str(len(flags)), "--cells", str(Cluster.cells)]
+        init += init_flags
         made = json.loads(subprocess.check_output([*init, "--http-port", port, "--quic-port", port], env={}))
         urls = [f"http://127.0.0.1:{int(port) + at}" for at in range(len(flags))]
         info = {"operator_token": made["operator_token"], "http": urls[0], "nodes": [{"http": url} for url in urls]}

@@ -17,7 +17,8 @@ use crate::domain::{
 
 impl Cell {
     pub(super) fn attributed(&mut self, ctx: &mut ApplyContext<'_>, given: Attributed) -> Result<Verdict, Refusal> {
-        let mut deed = Deed::of(&given.command).filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
+        let deed = Deed::in_format(&given.command, self.format);
+        let mut deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
         // A retry gets the stored verdict, and is no further act.
         if deed.key().is_some_and(|key| self.lookup_call(key, ANY_CONTENT) != Known::New) {
             return self.dispatch(given.command, ctx);

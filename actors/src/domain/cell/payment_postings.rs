@@ -6,9 +6,11 @@ use stakehold_raft::machine::Stamp;
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     archive::statement::LineKind,
+    format,
     money::{
+        decimals::Decimals,
         ledger::Account,
-        payments::{Facts, Flow, Holder, NewPayment, Payment, Provider},
+        payments::{Currency, Facts, Flow, Holder, NewPayment, Payment, Provider},
     },
     oversight::{
         admin::Actor,
@@ -61,7 +63,7 @@ impl Cell {
         }
         let is_new = |id: &String| !before.disputes.contains_key(id);
         for (id, dispute) in after.disputes.iter().filter(|(id, dispute)| is_new(id) && !dispute.won) {
-            let problem = format!("The payer disputes {} of it ({id}).", dispute.amount);
+            let problem = format!("The payer disputes {} of it ({id}).", self.in_units(dispute.amount, call.currency));
             self.open_payment_case(now, Rule::Chargeback, payment, &problem);
         }
     }
@@ -139,7 +141,8 @@ impl Cell {
 
     /// A chargeback's case holds the account's withdrawals.
     pub(super) fn open_payment_case(&mut self, now: Stamp, rule: Rule, payment: &Payment, problem: &str) {
-        let NewPayment { id, flow, amount, provider, .. } = payment.call;
+        let NewPayment { id, flow, amount, provider, currency, .. } = payment.call;
+        let amount = self.in_units(amount, currency);
         let flow = if flow == Flow::Deposit { "Deposit" } else { "Withdrawal" };
         let finding = Finding {
             rule,
@@ -153,6 +156,11 @@ impl Cell {
         };
         // The money must move even if the cell has no room for another case.
         let _ = self.open_case(now, Actor::Operator, finding);
+    }
+
+    /// A node uses a provider only if the exchange counts in the currency's own decimals.
+    pub(super) fn in_units(&self, amount: Minor, currency: Currency) -> String {
+        if self.format < format::PAYMENT_SAFEGUARDS { Decimals::TWO } else { Decimals::of(currency) }.format(amount.0)
     }
 
     /// The balances of the providers' accounts, and one entry for each withdrawal that is under way.

@@ -148,6 +148,7 @@ impl Cell {
             Ok(next) => self.store_payment(ctx, next),
             Err(what) => {
                 let Observation { provider_id, amount, currency, .. } = seen;
+                let amount = self.in_units(*amount, *currency);
                 let problem = format!("The provider reports another {what}: {provider_id} over {amount} {currency}.");
                 self.open_payment_case(ctx.stamp, Rule::Payment, payment, &problem);
             }

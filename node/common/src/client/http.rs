@@ -20,7 +20,10 @@ use rustls_pki_types::ServerName;
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{Details, Request, Response},
-    domain::types::{AccountId, MarketId},
+    domain::{
+        decimals::Decimals,
+        types::{AccountId, MarketId},
+    },
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite},
@@ -36,7 +39,7 @@ use super::{
     target::{checked_token, trim},
     tls,
 };
-use crate::protocol::json::{Empty, accounts, acts::REASON, books, cluster};
+use crate::protocol::json::{Empty, accounts, acts::REASON, books, cluster, payments::ClusterCurrency};
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
@@ -178,6 +181,18 @@ impl HttpClient {
     #[doc(hidden)]
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.json(Method::GET, path, None::<Empty>).await
+    }
+
+    /// The decimals of the cluster's currency. A node without that route has two.
+    #[doc(hidden)]
+    pub async fn decimals(&self) -> Result<Decimals, ClientError> {
+        let (status, body) = self.dispatch(Method::GET, "/v1/currency", Bytes::new(), Repeat::Read).await?;
+        match status.as_u16() {
+            200 => Decimals::new(rest::read::<ClusterCurrency>(&body)?.decimals)
+                .ok_or_else(|| ClientError::Protocol("The cluster's currency has too many decimals.".into())),
+            404 => Ok(Decimals::TWO),
+            status => Err(rest::failure(status, &body)),
+        }
     }
 
     #[doc(hidden)]

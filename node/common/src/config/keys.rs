@@ -87,6 +87,12 @@ pub const KEYS: &[Key] = &[
         "Currency that the payment provider charges and the Betfair-compatible API reports; keep it equal on all nodes",
     ),
     key(
+        "currency_decimals",
+        Kind::Integer { min: 0, max: 4 },
+        "2",
+        "Decimal places of the currency, such as 0 for JPY; a change converts no balance. Keep it equal on all nodes",
+    ),
+    key(
         "cors_origins",
         Kind::Origins,
         "",

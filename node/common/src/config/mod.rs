@@ -80,6 +80,8 @@ pub struct Config {
     pub cors_origins: Origins,
     pub access: access::Access,
     pub exchange_api: ExchangeApi,
+    /// Decimal places between the unit of the currency and the minor unit of all amounts.
+    pub currency_decimals: u8,
     /// Overrides of the members' addresses.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
@@ -178,6 +180,7 @@ struct Raw {
     passkey_origin: String,
     login_threads: usize,
     currency: String,
+    currency_decimals: u8,
     #[serde(default)]
     peers: BTreeMap<String, String>,
     limits: Limits,
@@ -363,6 +366,7 @@ impl Config {
             scrub_every: Duration::from_secs(raw.scrub_every_s),
             format: raw.format,
             format_held,
+            currency_decimals: raw.currency_decimals,
             default_non_runners: raw.default_non_runners,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
             journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),

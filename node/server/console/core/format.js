@@ -1,5 +1,8 @@
 // Formats the API's integers for display.
 
+/** The cluster's currency. It is loaded before any screen is shown. */
+export const currency = { decimals: 2 };
+
 const grouped = new Intl.NumberFormat("en-GB");
 const abbreviated = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 
@@ -18,16 +21,25 @@ export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "
  */
 export function money(minor) {
   const size = BigInt(minor < 0 ? -minor : minor);
-  return `${minor < 0 ? "−" : ""}${count(size / 100n)}.${String(size % 100n).padStart(2, "0")}`;
+  const unit = 10n ** BigInt(currency.decimals);
+  const fraction = currency.decimals ? `.${String(size % unit).padStart(currency.decimals, "0")}` : "";
+  return `${minor < 0 ? "−" : ""}${count(size / unit)}${fraction}`;
 }
+
+/**
+ * A cell writes "500 minor units", because it does not know the currency.
+ * @param {string} text
+ */
+export const inUnits = (text) => text.replace(/(\d+) minor units/g, (_, minor) => money(BigInt(minor)));
 
 /**
  * An amount for a narrow cell: whole units from 1.00, and abbreviated from 100,000.
  * @param {number} minor
  */
 export function shortMoney(minor) {
-  if (minor > 0 && minor < 100) return money(minor);
-  return (minor < 1e7 ? grouped : abbreviated).format(Math.floor(minor / 100));
+  const units = Math.floor(minor / 10 ** currency.decimals);
+  if (minor > 0 && units === 0) return money(minor);
+  return (units < 1e5 ? grouped : abbreviated).format(units);
 }
 
 /**

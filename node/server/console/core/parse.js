@@ -1,5 +1,7 @@
 // Parses what people type into the API's integers, without floating point. Errors carry a sentence for the user.
 
+import { currency } from "./format.js";
+
 /**
  * A decimal number times 10 to the power of `places`. Accepts a decimal comma, and commas or spaces between thousands.
  * @param {string} text
@@ -9,7 +11,9 @@
 export function parseDecimal(text, places, name) {
   let plain = text.normalize("NFKC").replace(/\p{Cf}/gu, "").trim();
   if (!plain) throw new Error(`Enter the ${name}.`);
-  if (places < 3 && /^[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(plain)) plain = plain.replaceAll(",", "");
+  // With three places, the comma of "1,500" is a decimal comma, unless a point follows.
+  const groupsByComma = places < 3 || plain.includes(".");
+  if (groupsByComma && /^[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(plain)) plain = plain.replaceAll(",", "");
   else if (/^[1-9]\d{0,2}( \d{3})+([.,]\d*)?$/.test(plain)) plain = plain.replaceAll(" ", "");
   const match = /^\+?(?=.*\d)(\d*)(?:[.,](\d*))?$/.exec(plain);
   if (!match) throw new Error(`The ${name} must be a positive number, such as ${places ? "2.50" : "5"}.`);
@@ -27,5 +31,5 @@ export function parseDecimal(text, places, name) {
  * @param {string} text @param {string} name
  */
 export function parseMoney(text, name) {
-  return parseDecimal(text.trim().replace(/^[£$€]|[£$€]$/, ""), 2, name);
+  return parseDecimal(text.trim().replace(/^\p{Sc}|\p{Sc}$/u, ""), currency.decimals, name);
 }

@@ -2,7 +2,7 @@
 
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { money, word } from "../core/format.js";
+import { inUnits, money, word } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { badge, link, notice } from "../ui/parts.js";
 
@@ -41,7 +41,7 @@ function title({ action, amount }) {
 /** @param {Deed} deed */
 function detail({ action, detail: text }) {
   const id = action.endsWith("_case") && may("readCases") && /^case (\d+)$/.exec(text)?.[1];
-  return id ? link(`Case ${id}`, `#/operator/cases/${id}`) : text;
+  return id ? link(`Case ${id}`, `#/operator/cases/${id}`) : inUnits(text);
 }
 
 /** @param {Actor} actor @param {StaffMember[]} staff */

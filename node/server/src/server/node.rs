@@ -40,6 +40,7 @@ use crate::{
         key_source,
         pki::{self, Credentials, PkiError},
     },
+    protocol::json::payments::ClusterCurrency,
     server::{
         admission::{self, Admission},
         backup::Backup,
@@ -239,6 +240,9 @@ impl Node {
         tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
         api.use_access(config.access.clone());
+        let currency =
+            ClusterCurrency { currency: config.exchange_api.currency.clone(), decimals: config.currency_decimals };
+        api.currency.get_or_init(|| currency.clone());
         api.announce_http3(quic.port());
         let membership = cluster::membership(&config, &cluster)?;
         api.membership.get_or_init(|| membership);
@@ -268,7 +272,6 @@ impl Node {
             tokio::spawn(http::http3::serve(api.clone(), mesh.accept_http3())),
             tokio::spawn(quic::serve(api.clone(), mesh.accept_clients())),
         ];
-        let currency = config.exchange_api.currency.clone();
         front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
         tokio::spawn(settle(kernel.clone(), data, founding.base));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));

@@ -24,7 +24,10 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
-use stakehold_actors::api::Principal;
+use stakehold_actors::{
+    api::Principal,
+    domain::{decimals::Decimals, payments::Currency},
+};
 use stakehold_raft::{
     Cells, Grouping, NodeId,
     seam::{Clock, Entropy},
@@ -133,6 +136,9 @@ pub(crate) struct InitOptions {
     /// a majority of any group.
     #[arg(long = "zone", value_name = "ZONE", value_delimiter = ',', value_parser = zone, conflicts_with = "renew")]
     pub zones: Vec<String>,
+    /// The ISO 4217 code of the currency. Amounts have its decimals. [default: GBP]
+    #[arg(long, value_name = "CODE", value_parser = currency, conflicts_with = "renew")]
+    pub currency: Option<Currency>,
     /// Encrypt the data on disk with a new key, which is written to encryption.keys.
     #[arg(long, conflicts_with = "renew")]
     pub encrypt: bool,
@@ -161,6 +167,10 @@ impl InitOptions {
     fn group_per_cell(args: &InitArgs) -> Self {
         Self { groups: Some(args.cells), ..Self::default() }
     }
+
+    pub(super) fn decimals(&self) -> Decimals {
+        self.currency.map_or(Decimals::TWO, Decimals::of)
+    }
 }
 
 fn nodes(text: &str) -> Result<u16, String> {
@@ -169,6 +179,10 @@ fn nodes(text: &str) -> Result<u16, String> {
         Ok(nodes @ 1..=NODES_MAX) => Ok(nodes),
         _ => Err(format!("choose 1, or from 3 to {NODES_MAX}")),
     }
+}
+
+fn currency(text: &str) -> Result<Currency, &'static str> {
+    Currency::new(text.trim()).ok_or("give a code of three letters, such as EUR or JPY")
 }
 
 fn zone(text: &str) -> Result<String, String> {
@@ -278,7 +292,7 @@ pub(super) fn make_with(
     now_ms: u64,
     entropy: &dyn Entropy,
 ) -> Result<NewCluster, String> {
-    let (dir, exchange) = (&args.dir, &options.exchange);
+    let dir = &args.dir;
     let (cells, groups) = check(args, options)?;
     let cluster = ClusterId(u128::from(entropy.next_u64()) << 64 | u128::from(entropy.next_u64()));
     let operator_token = new_token(Principal::Operator, entropy);
@@ -324,7 +338,7 @@ pub(super) fn make_with(
         write(&node.join("node.pem"), &certificate.cert_pem, files::PUBLIC)?;
         write(&node.join("node.key"), &certificate.key_pem, files::SECRET)?;
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
-        let settings = settings(args, exchange, n).into_iter().chain(encryption.setting()).collect();
+        let settings = settings(args, options, n).into_iter().chain(encryption.setting()).collect();
         write(&node.join("node.toml"), &annotated(&settings), files::PUBLIC)?;
         encryption.write(&node).map_err(|error| failed(&node, error))?;
         write_log_key(&node)?;
@@ -400,17 +414,20 @@ fn hosts(args: &InitArgs, n: u16) -> Vec<String> {
     std::iter::once(&args.host).chain(&args.sans).map(|template| numbered(template, n)).collect()
 }
 
-fn settings(args: &InitArgs, exchange: &ExchangePorts, n: u16) -> BTreeMap<&'static str, String> {
+fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static str, String> {
     let (http, quic) = ports(args, n);
     let listen = bracketed(&args.listen.to_string());
     let mut settings = BTreeMap::from([
         ("node", n.to_string()),
+        ("currency_decimals", options.decimals().places().to_string()),
         ("default_non_runners", "COVERED".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);
     let step = http - args.http_port;
-    settings.extend(exchange.given().map(|(_, setting, first)| (setting, format!("{listen}:{}", first + step))));
+    settings.extend(options.currency.map(|currency| ("currency", currency.to_string())));
+    settings
+        .extend(options.exchange.given().map(|(_, setting, first)| (setting, format!("{listen}:{}", first + step))));
     if args.tls {
         settings.insert("tls.http", "true".into());
     }

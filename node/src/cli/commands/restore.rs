@@ -57,6 +57,7 @@ Examples:
     mut_arg("dir", |dir| dir.help("Output directory. Must be missing or empty")),
     mut_arg("cells", |cells| cells.hide(true)),
     mut_arg("renew", |renew| renew.hide(true)),
+    mut_arg("currency", |flag| flag.help("The old cluster's currency, which a backup does not hold [default: GBP]")),
     mut_arg("no_log", |flag| flag.hide(true)),
     mut_arg("log_key", |flag| flag.help("The old cluster's log.key, with which the ledger log continues")),
     mut_arg("log_origin", |flag| flag.help("Sign the ledger log with a new key of this name instead"))
@@ -122,6 +123,7 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
             }
         });
     }
+    options.decimals().show();
     let text = if layout.json {
         report.with_cluster(init::json(&layout, &made)).to_string()
     } else {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use stakehold_actors::domain::records::Record;
+use stakehold_actors::domain::{decimals::Decimals, records::Record};
 
 use super::ctl::show;
 use crate::{
@@ -15,7 +15,7 @@ use crate::{
         leaf::{AccountName, side_name},
     },
     tools::log::{
-        export::AuditTotals,
+        export::{AuditTotals, read_decimals},
         read_text,
         receipt::{self, Proven, RECEIPT_BYTES_MAX},
         verify::{self, Verified},
@@ -30,6 +30,9 @@ pub(crate) enum VerifyCommand {
     Receipt {
         /// The receipt, as `ctl log receipt` or the API gives it, or one tlog-proof from it.
         file: PathBuf,
+        /// Decimal places of the exchange's currency.
+        #[arg(long, value_name = "N", default_value = "2", value_parser = super::ctl::parse::decimals)]
+        decimals: Decimals,
         #[command(flatten)]
         trust: Trust,
     },
@@ -62,12 +65,14 @@ pub(crate) fn run(command: &VerifyCommand) -> Result<(), String> {
     let witnesses = parse_keys("--witness", &trust.witnesses, KeyKind::Witness)?;
     let signers = Vec::from_iter([&key].into_iter().chain(&witnesses).map(|key| show::name(key.name()))).join(", ");
     match command {
-        VerifyCommand::Receipt { file, .. } => {
+        VerifyCommand::Receipt { file, decimals, .. } => {
+            decimals.show();
             let proven = receipt::verify(&read_text(file, RECEIPT_BYTES_MAX)?, &key, &witnesses);
             let proven = proven.map_err(|why| format!("{} is not a valid receipt: {why}.", file.display()))?;
             print(if trust.json { receipt_json(&proven) } else { receipt_text(&proven, &signers) })
         }
         VerifyCommand::Export { dir, .. } => {
+            read_decimals(dir).map_err(|error| error.0)?.show();
             let verified = verify::verify(dir, &key, &witnesses).map_err(|error| error.to_string())?;
             print(if trust.json { export_json(&verified) } else { export_text(&verified, &signers) })
         }
@@ -123,8 +128,7 @@ pub(super) fn checkpoint_json(checkpoint: &Checkpoint) -> serde_json::Value {
 }
 
 fn export_text(Verified { checkpoints, totals, balances }: &Verified, signers: &str) -> String {
-    let money =
-        |minor: i128| format!("{}{}.{:02}", if minor < 0 { "-" } else { "" }, (minor / 100).abs(), (minor % 100).abs());
+    let money = |minor: i128| Decimals::shown().format(minor);
     let leaves: u64 = checkpoints.iter().map(|checkpoint| checkpoint.size).sum();
     let reopened = checkpoints.iter().map(|checkpoint| &checkpoint.origin).filter(|origin| origin.epoch > 0);
     let reopened: String =

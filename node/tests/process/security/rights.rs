@@ -92,7 +92,7 @@ const ALLOWED: &[(&str, &str)] = &[
 ];
 
 /// These take no token, or check a credential of their own.
-const PUBLIC: &str = "log_in present_factor redeem_reset_code stripe_webhook generic_webhook log_status \
+const PUBLIC: &str = "log_in present_factor redeem_reset_code currency stripe_webhook generic_webhook log_status \
                       log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics openapi";
 
 fn is_allowed(route: &str, caller: &str) -> bool {

@@ -5,7 +5,11 @@ use serde::{Deserialize, Serialize};
 use super::{AdminCommand, Policy, StaffId};
 use crate::domain::{
     command::Command,
-    money::payments::{Flow, PaymentCommand},
+    format,
+    money::{
+        decimals::Decimals,
+        payments::{Flow, PaymentCommand},
+    },
     oversight::{
         login::{Holder, LoginAction},
         protection::ProtectionChange,
@@ -35,6 +39,15 @@ impl Deed {
 
     /// `None` if the command is not an administrative one.
     pub fn of(command: &Command) -> Option<Self> {
+        Self::in_format(command, format::FIRST)
+    }
+
+    /// As a cell of this format records it. A cell does not know the currency's decimals.
+    pub(in crate::domain) fn in_format(command: &Command, format: u16) -> Option<Self> {
+        let money: fn(&Minor) -> String = match format {
+            format::PAYMENT_SAFEGUARDS.. => |amount| format!("{} minor units", amount.0),
+            _ => |amount| Decimals::TWO.format(amount.0),
+        };
         let wallet = |action, account: &AccountId, amount, reference: &Reference| Self {
             amount,
             ..Self::new(action).about(Holder::Account(*account)).under(reference)
@@ -73,10 +86,10 @@ impl Deed {
                 on("resettle", market).under(reference).with(describe(result))
             }
             Command::Finalise { market } => on("finalise", market),
-            Command::Admin(command) => Self::of_admin(command),
+            Command::Admin(command) => Self::of_admin(command, money),
             Command::Payment(command) => Self::of_payment(command)?,
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
-            Command::Sportsbook(command) => Self::of_sportsbook(command)?,
+            Command::Sportsbook(command) => Self::of_sportsbook(command, money)?,
             Command::Fund(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -97,7 +110,7 @@ impl Deed {
         })
     }
 
-    fn of_admin(command: &AdminCommand) -> Self {
+    fn of_admin(command: &AdminCommand, money: fn(&Minor) -> String) -> Self {
         let of_staff = |action, staff: &StaffId| Self::new(action).about(Holder::Staff(*staff));
         match command {
             AdminCommand::AddStaff { staff, roles, .. } => of_staff("add_staff", staff).with(roles.to_string()),
@@ -110,6 +123,7 @@ impl Deed {
             AdminCommand::ReleaseHold { account } => Self::new("release_hold").about(Holder::Account(*account)),
             AdminCommand::SetPolicy(Policy { four_eyes, payment_threshold, market_threshold, rest_s }) => {
                 let state = if *four_eyes { "on" } else { "off" };
+                let [payment_threshold, market_threshold] = [payment_threshold, market_threshold].map(money);
                 Self::new("set_policy").with(format!(
                     "four eyes {state}, payments above {payment_threshold}, markets above {market_threshold}, \
                      winnings rest {rest_s} s"
@@ -126,20 +140,24 @@ impl Deed {
         }
     }
 
-    fn of_sportsbook(command: &BookCommand) -> Option<Self> {
+    fn of_sportsbook(command: &BookCommand, money: fn(&Minor) -> String) -> Option<Self> {
         let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
         Some(match command {
             BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => return None,
-            BookCommand::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => Self::new("set_sportsbook")
-                .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}")),
+            BookCommand::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => {
+                let [bankroll, min_stake, max_return] = [bankroll, min_stake, max_return].map(money);
+                Self::new("set_sportsbook")
+                    .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}"))
+            }
             BookCommand::SetOffer { market, offer: None } => on("end_offer", market),
             BookCommand::SetOffer { market, offer: Some(offer) } => {
                 let source = if offer.source == OddsSource::Feed { "a feed" } else { "the book" };
-                let (singles, multiples) = (offer.singles_limit, offer.multiples_limit);
+                let (singles, multiples) = (money(&offer.singles_limit), money(&offer.multiples_limit));
                 on("set_offer", market).with(format!("odds from {source}, limits {singles} and {multiples}"))
             }
             BookCommand::SetOdds { market, odds } => {
-                let prices = odds.prices.iter().map(|(runner, price)| format!("{runner}: {}", Minor((*price).into())));
+                let prices =
+                    odds.prices.iter().map(|(runner, price)| format!("{runner}: {}", Decimals::TWO.format(*price)));
                 on("set_odds", market).with(prices.collect::<Vec<_>>().join(", "))
             }
         })

@@ -40,7 +40,10 @@ impl ToSchema for Amount {}
 impl PartialSchema for Amount {
     fn schema() -> RefOr<Schema> {
         let amount = integer(KnownFormat::Int64).minimum(Some(1)).maximum(Some(types::Minor::MAX_AMOUNT.0));
-        amount.description(Some("In minor units: 1000 is 10.00.")).examples([1000]).into()
+        amount
+            .description(Some("In minor units: 1000 is 10.00 in a currency with two decimals."))
+            .examples([1000])
+            .into()
     }
 }
 

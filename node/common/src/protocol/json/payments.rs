@@ -110,6 +110,23 @@ pub fn parse_cursor(text: &str) -> Result<PaymentKey, &'static str> {
     text.trim().split_once('.').and_then(key).ok_or("it is not the `next` of a page of payments")
 }
 
+/// The cluster's only currency.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[doc(hidden)]
+pub struct ClusterCurrency {
+    /// An ISO 4217 code.
+    pub currency: String,
+    /// Decimal places between the currency's unit and the minor unit of all amounts. With 2, 1000 is 10.00.
+    #[schema(maximum = 4)]
+    pub decimals: u8,
+}
+
+impl Default for ClusterCurrency {
+    fn default() -> Self {
+        Self { currency: "GBP".into(), decimals: 2 }
+    }
+}
+
 /// The providers that take new payments.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct PaymentProviders {

@@ -252,6 +252,7 @@ const ROWS: &[Row] = &[
     ("reject_withdrawal", &[&[UnknownPayment, PaymentDecided]], &[]),
     ("payments", &[], &[]),
     ("payment_providers", &[], &[]),
+    ("currency", &[], &[]),
     ("reconcile_payments", &[&[NoProvider]], &[]),
     ("payment_reconciliation", &[], &[]),
     ("stripe_webhook", &[&[NoProvider]], WEBHOOK),

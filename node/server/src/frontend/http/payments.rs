@@ -35,6 +35,7 @@ pub(super) async fn serve(
             });
             Ok(Reply::json(200, &providers.unwrap_or_default()))
         }
+        PaymentRoute::Currency => Ok(Reply::json(200, &api.currency.get().cloned().unwrap_or_default())),
         PaymentRoute::Reconcile => {
             let days = input.json::<ReconcilePayments>()?.days.unwrap_or(RECONCILE_DAYS);
             if !(1..=RECONCILE_DAYS_MAX).contains(&days) {

@@ -57,7 +57,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::SignIn(_)
         | Special::Admin(_)
         | Special::Cases(_)
-        | Special::Payments(PaymentRoute::Providers | PaymentRoute::Webhook(_))
+        | Special::Payments(PaymentRoute::Providers | PaymentRoute::Currency | PaymentRoute::Webhook(_))
         | Special::Log(LogRoute::Status | LogRoute::Checkpoint | LogRoute::Tile | LogRoute::Receipt)
         | Special::Live
         | Special::Ready

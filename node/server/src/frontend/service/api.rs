@@ -47,6 +47,7 @@ use super::{
 use crate::{
     config::{access::Access, origins::Origins},
     protocol::bounds,
+    protocol::json::payments::ClusterCurrency,
     sys::threads::{Threads, hop},
 };
 
@@ -111,6 +112,8 @@ pub struct Api {
     pub(super) ledger_log: LogService,
     /// Set by [`Api::use_payments`].
     pub(super) payments: OnceLock<Arc<dyn PaymentSource>>,
+    /// Set on a real node.
+    pub(crate) currency: OnceLock<ClusterCurrency>,
     /// Set on a real node that `stakehold serve` runs.
     pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
@@ -161,6 +164,7 @@ impl Api {
             backup: OnceLock::new(),
             ledger_log: LogService::default(),
             payments: OnceLock::new(),
+            currency: OnceLock::new(),
             founder: OnceLock::new(),
             stop,
             limits,

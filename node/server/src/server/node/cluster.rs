@@ -66,6 +66,7 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
     let settings = [
         ("default_non_runners", config.default_non_runners.name().to_owned()),
         ("currency", config.exchange_api.currency.to_string()),
+        ("currency_decimals", config.currency_decimals.to_string()),
         ("final_after_days", (config.final_after_ms.unwrap_or(0) / 86_400_000).to_string()),
         ("journal_keep_days", config.journal_keep_days.unwrap_or(0).to_string()),
         ("trusted_proxies", Vec::from_iter(config.access.trusted_proxies.iter().map(ToString::to_string)).join(",")),

@@ -27,6 +27,7 @@ use stakehold_actors::{
     domain::{
         admin::{Actor, AdminRequest},
         cases::{Finding, Rule, Subject},
+        decimals::Decimals,
         payments::{Currency, Flow, Observation, PaymentCommand, PaymentStatus, Provider, Terms, is_plain_id},
         types::Refusal,
     },
@@ -70,10 +71,19 @@ impl Providers {
             adapters.push(Box::new(generic::Generic(connection)));
         }
         let Some(first) = adapters.first() else { return Ok(None) };
+        let currency = Currency::new(&config.exchange_api.currency).ok_or("`currency` is not three letters.")?;
+        let (own, standard) = (config.currency_decimals, Decimals::of(currency).places());
+        if own != standard {
+            return Err(format!(
+                "A payment provider counts {currency} with {standard} decimals, and `currency_decimals` is {own}. Set \
+                 `currency_decimals = {standard}` on every node, or remove the provider. The setting converts no \
+                 balance, so settle and empty the existing wallets first."
+            ));
+        }
         let terms = Terms {
             deposits: first.connection().provider,
             withdrawals: settings.generic.url.as_ref().map(|_| Provider::Generic),
-            currency: Currency::new(&config.exchange_api.currency).ok_or("`currency` is not three letters.")?,
+            currency,
             approve_above: settings.approve_above,
             instant_withdrawals: settings.instant_withdrawals,
         };
@@ -158,6 +168,7 @@ impl Service {
     async fn report_unknown(&self, Seen { id, observation }: &Seen) -> Result<(), Error> {
         let Observation { provider, provider_id, flow, amount, currency, .. } = observation;
         let what = if *flow == Flow::Deposit { "deposit" } else { "withdrawal" };
+        let amount = Decimals::of(*currency).format(amount.0);
         let summary =
             format!("Only the provider `{}` knows the {what} {provider_id} of {amount} {currency}.", provider.name());
         for subject in id.map(|id| Subject::Account(id.account)).into_iter().chain([Subject::Cluster]) {

@@ -9,6 +9,7 @@ use serde::{
 };
 use serde_json::Value;
 use stakehold_actors::domain::{
+    decimals::Decimals,
     payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
     types::Minor,
 };
@@ -25,15 +26,47 @@ const METADATA_KEY: &str = "stakehold_payment";
 /// second.
 const EVENTS: &str = "events:";
 
+/// The currencies that Stripe counts without decimals, and with three. It counts ISK and UGX with two, and MGA with none,
+/// unlike ISO 4217. See <https://docs.stripe.com/currencies>.
+const WHOLE_CURRENCIES: &str = "BIF CLP DJF GNF JPY KMF KRW MGA PYG RWF VND VUV XAF XOF XPF";
+const THOUSANDTH_CURRENCIES: &str = "BHD JOD KWD OMR TND";
+
 pub(super) struct Stripe(pub Connection);
+
+/// Converts between the exchange's minor units and Stripe's.
+#[derive(Clone, Copy)]
+struct Scale {
+    ours: i64,
+    theirs: i64,
+}
+
+impl Scale {
+    fn of(currency: Currency) -> Self {
+        let theirs = match currency.to_string() {
+            code if WHOLE_CURRENCIES.contains(&code) => 1,
+            code if THOUSANDTH_CURRENCIES.contains(&code) => 1_000,
+            _ => 100,
+        };
+        Self { ours: Decimals::of(currency).unit(), theirs }
+    }
+
+    /// `None` if Stripe cannot charge exactly this amount.
+    fn outgoing(self, amount: Minor) -> Option<i64> {
+        amount.0.checked_mul(self.theirs).filter(|scaled| scaled % self.ours == 0).map(|scaled| scaled / self.ours)
+    }
+
+    fn incoming(self, amount: i64) -> Minor {
+        Minor(amount.saturating_mul(self.ours) / self.theirs)
+    }
+}
 
 #[derive(Deserialize)]
 struct Intent {
     id: String,
     created: u64,
     status: String,
-    amount: Minor,
-    amount_received: Option<Minor>,
+    amount: i64,
+    amount_received: Option<i64>,
     currency: String,
     client_secret: Option<String>,
     #[serde(default)]
@@ -43,7 +76,7 @@ struct Intent {
 
 #[derive(Deserialize)]
 struct Charge {
-    amount_refunded: Minor,
+    amount_refunded: i64,
     #[serde(default)]
     disputed: bool,
 }
@@ -51,7 +84,7 @@ struct Charge {
 #[derive(Deserialize)]
 struct Dispute {
     id: String,
-    amount: Minor,
+    amount: i64,
     status: String,
 }
 
@@ -83,16 +116,19 @@ impl Event {
 
 impl Stripe {
     async fn seen(&self, intent: Intent) -> Result<Seen, Error> {
+        let currency = Currency::new(&intent.currency).ok_or_else(|| self.0.error("sends an unknown currency"))?;
+        let scale = Scale::of(currency);
         let is_captured = intent.status == "succeeded";
         let mut facts = Facts { completed: is_captured, failed: intent.status == "canceled", ..Facts::default() };
         if let Some(charge) = intent.latest_charge.filter(|_| is_captured) {
-            facts.refunded = charge.amount_refunded;
+            facts.refunded = scale.incoming(charge.amount_refunded);
             if charge.disputed {
                 let query = [("payment_intent", intent.id.as_str()), ("limit", "100")];
                 let disputes: List<Dispute> = self.0.get(&["v1", "disputes"], &query).await?;
                 // An inquiry takes no money, unless it becomes a dispute.
                 let real = disputes.data.into_iter().filter(|dispute| !dispute.status.starts_with("warning_"));
                 for Dispute { id, amount, status } in real {
+                    let amount = scale.incoming(amount);
                     facts
                         .disputes
                         .insert(id, payments::Dispute { amount, won: matches!(&*status, "won" | "prevented") });
@@ -103,8 +139,8 @@ impl Stripe {
             provider: Provider::Stripe,
             provider_id: intent.id,
             flow: Flow::Deposit,
-            amount: intent.amount_received.filter(|_| is_captured).unwrap_or(intent.amount),
-            currency: Currency::new(&intent.currency).ok_or_else(|| self.0.error("sends an unknown currency"))?,
+            amount: scale.incoming(intent.amount_received.filter(|_| is_captured).unwrap_or(intent.amount)),
+            currency,
             checkout: intent.client_secret,
             facts,
         };
@@ -172,9 +208,12 @@ impl Adapter for Stripe {
     }
 
     fn create<'a>(&'a self, payment: &'a PaymentView) -> Answer<'a, Option<Seen>> {
+        let Some(amount) = Scale::of(payment.currency).outgoing(payment.amount) else {
+            return Box::pin(std::future::ready(Ok(None)));
+        };
         let id = payment.id.to_string();
         let body = self.0.form(&[
-            ("amount", &payment.amount.0.to_string()),
+            ("amount", &amount.to_string()),
             ("currency", &payment.currency.to_string().to_lowercase()),
             (&format!("metadata[{METADATA_KEY}]"), &id),
         ]);
@@ -198,5 +237,19 @@ impl Adapter for Stripe {
             Some(after) => Box::pin(self.reversed_intents(since_ms / 1_000, Some(after).filter(|id| !id.is_empty()))),
             None => Box::pin(self.new_intents(since_ms / 1_000, cursor)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_are_converted_where_stripe_differs_from_iso_4217() {
+        let scale = |code| Scale::of(Currency::new(code).unwrap());
+        for (code, theirs) in [("GBP", 500), ("JPY", 500), ("KWD", 500), ("ISK", 50_000), ("UGX", 50_000), ("MGA", 5)] {
+            assert_eq!((scale(code).outgoing(Minor(500)), scale(code).incoming(theirs)), (Some(theirs), Minor(500)));
+        }
+        assert_eq!(scale("MGA").outgoing(Minor(550)), None);
     }
 }

@@ -96,9 +96,21 @@ pub(super) fn deed(deed: &Deed) -> String {
         deed.account.map(|account| format!("account {account}")),
         deed.market.map(|market| format!("market {market}")),
         deed.staff.map(|staff| format!("staff {staff}")),
-        Some(deed.detail.clone()).filter(|detail| !detail.is_empty()),
+        Some(in_units(&deed.detail)).filter(|detail| !detail.is_empty()),
     ];
     show::name(&parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+/// A cell writes `500 minor units`, because it does not know the currency.
+fn in_units(text: &str) -> String {
+    let convert = |part: &str| {
+        let before = part.strip_suffix(" minor units")?;
+        let words = before.trim_end_matches(|c: char| c.is_ascii_digit());
+        Some(format!("{words}{}", Minor(before[words.len()..].parse().ok()?)))
+    };
+    let parts = text.match_indices(" minor units").map(|(at, name)| at + name.len()).chain([text.len()]);
+    let parts = parts.scan(0, |start, end| Some(&text[std::mem::replace(start, end)..end]));
+    parts.map(|part| convert(part).unwrap_or_else(|| part.into())).collect()
 }
 
 pub(super) fn status(status: ActStatus, refusal: Option<&str>) -> String {

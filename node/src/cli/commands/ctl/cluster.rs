@@ -239,8 +239,7 @@ fn audit_text(audit: &AuditView, &Details { cross, sportsbook, .. }: &Details) -
 
 /// Formats minor units as `12.34`.
 pub fn units(minor: i128) -> String {
-    let (sign, minor) = (if minor < 0 { "-" } else { "" }, minor.unsigned_abs());
-    format!("{sign}{}.{:02}", minor / 100, minor % 100)
+    stakehold_actors::domain::decimals::Decimals::shown().format(minor)
 }
 
 #[cfg(test)]

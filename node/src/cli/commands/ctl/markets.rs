@@ -139,12 +139,12 @@ pub struct CreateArgs {
     /// Bet delay for new orders while the market is in play.
     #[arg(long, default_value_t = 0, value_name = "SECONDS")]
     bet_delay: u16,
-    #[arg(help = format!("The smallest stake of an order. {MINIMUM_STAKE}"))]
-    #[arg(long, default_value = "1.00", value_parser = parse::amount)]
-    min_stake: Minor,
-    /// The largest stake of an order.
-    #[arg(long, default_value = "10000000000.00", value_parser = parse::amount)]
-    max_stake: Minor,
+    #[arg(help = format!("The smallest stake of an order, by default 100 minor units. {MINIMUM_STAKE}"))]
+    #[arg(long, value_parser = parse::amount)]
+    min_stake: Option<Minor>,
+    /// The largest stake of an order. Defaults to the largest amount.
+    #[arg(long, value_parser = parse::amount)]
+    max_stake: Option<Minor>,
     /// Commission on net winnings.
     #[arg(long, default_value = "0", value_name = "PER CENT", value_parser = parse::basis_points)]
     commission: u32,
@@ -208,8 +208,8 @@ impl CreateArgs {
             winners: self.winners,
             complete: !self.incomplete,
             bet_delay_s: self.bet_delay,
-            min_stake: self.min_stake,
-            max_stake: self.max_stake,
+            min_stake: self.min_stake.unwrap_or(Minor(100)),
+            max_stake: self.max_stake.unwrap_or(Minor::MAX_AMOUNT),
             commission_bp: self.commission,
             start: self.start,
             market_cap: self.market_cap,

@@ -43,7 +43,7 @@ mod markets;
 mod nodes;
 mod order_details;
 mod orders;
-pub(super) mod parse;
+pub(in crate::cli) mod parse;
 mod payments;
 mod protection;
 mod secrets;
@@ -73,6 +73,7 @@ use stakehold_actors::{
     api::{Details, Principal, Request, Response},
     domain::{
         admin::Roles,
+        decimals::Decimals,
         login::Holder,
         types::{AccountId, Reference},
     },
@@ -418,7 +419,38 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Runs a command and prints its result. `entropy` generates references.
+/// Asks the cluster for its currency's decimals, if the line has an amount or its output can have one. Amounts are then
+/// parsed and shown with them.
+///
+/// # Errors
+/// The exit code, once the error is printed.
+pub(crate) async fn learn_decimals(CtlLine(args, _): &CtlLine, has_amount: bool) -> Result<(), ExitCode> {
+    use CtlCommand as C;
+    let shows_amounts = match &args.command {
+        C::Cluster(command) => matches!(command, cluster::ClusterCommand::Stats { .. }),
+        C::Nodes(_) | C::Forecast(_) | C::Catalogue(_) | C::Hook(_) | C::Staff(_) => false,
+        C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) => false,
+        _ => !args.json,
+    };
+    if !has_amount && !shows_amounts {
+        return Ok(());
+    }
+    let ask = async {
+        let targets = Target::all_from_sources(&Sources::of_process(args.target.as_deref(), args.data.as_deref()))?;
+        let answer = HttpClient::with_failover(&targets)?.decimals().await;
+        answer.map_err(|error| targets[0].explain(error, &args.data.clone().unwrap_or_else(data_dir)))
+    };
+    ask.await.map(Decimals::show).map_err(|error| {
+        let failure = Failure::advise(&error, &Writes::default(), None);
+        if !args.json || cli::tell(show::json(&failure.json())).is_err() {
+            eprintln!("error: {}", failure.text());
+        }
+        ExitCode::FAILURE
+    })
+}
+
+/// Runs a command and prints its result. `entropy` generates references. Amounts have two decimals: only the program
+/// asks the cluster for its own, before it parses them.
 pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     run_line(CtlLine(args, None), entropy).await
 }

@@ -1,10 +1,11 @@
 //! Argument parsers for amounts, prices, percentages and times. Decimals are parsed exactly, without floating point.
 
-use std::time::Duration;
+use std::{cell::Cell, time::Duration};
 
 use jiff::{Span, SpanRelativeTo};
 use stakehold_actors::domain::{
     admin::{Role, Roles},
+    decimals::Decimals,
     events::Category,
     login::Scope,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
@@ -16,13 +17,28 @@ use crate::protocol::json::{
     time::{self, PLAUSIBLE_MS},
 };
 
+thread_local! {
+    /// Set during [`provisionally`]: whether an amount was met.
+    static PROVISIONAL: Cell<Option<bool>> = const { Cell::new(None) };
+}
+
+/// Parses a command line before the currency's decimals are known. Also returns whether it has an amount, in which case
+/// that is a placeholder, and the line must be parsed again.
+pub fn provisionally<T>(parse: impl FnOnce() -> T) -> (T, bool) {
+    PROVISIONAL.set(Some(false));
+    (parse(), PROVISIONAL.take() == Some(true))
+}
+
 /// Parses a decimal with at most `places` fractional digits, scaled by 10^`places`.
 fn decimal(text: &str, places: u32) -> Result<u64, String> {
-    let example = if places == 2 { "12.34" } else { "12.345" };
+    let example = "12.3456"[..3 + places as usize].trim_end_matches('.');
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
     if whole.is_empty() || !digits(whole) || !digits(fraction) || text.ends_with('.') {
         return Err(format!("{text:?} is not a number like {example}"));
+    }
+    if places == 0 && !fraction.is_empty() {
+        return Err(format!("{text:?} is not a whole number, and the currency has no decimals"));
     }
     if fraction.len() > places as usize {
         return Err(format!("{text:?} has more than {places} digits after the point"));
@@ -31,9 +47,15 @@ fn decimal(text: &str, places: u32) -> Result<u64, String> {
     padded.parse().map_err(|_| format!("{text:?} is too large"))
 }
 
-/// `10.00` is 1000 minor units.
+/// With two decimals, `10.00` is 1000 minor units.
 pub fn amount(text: &str) -> Result<Minor, String> {
-    let minor = decimal(text, 2)?;
+    if PROVISIONAL.get().is_some() {
+        PROVISIONAL.set(Some(true));
+        let places = text.split_once('.').map_or(0, |(_, fraction)| fraction.len() as u32);
+        let digits = decimal(text, places.clamp(2, Decimals::MAX.places().into()))?;
+        return Ok(if digits == 0 { Minor::ZERO } else { Minor::MAX_AMOUNT });
+    }
+    let minor = decimal(text, Decimals::shown().places().into())?;
     match i64::try_from(minor) {
         Ok(minor) if Minor(minor) <= Minor::MAX_AMOUNT => Ok(Minor(minor)),
         _ => Err(format!("{text:?} is more than the {} that one call may move", Minor::MAX_AMOUNT)),
@@ -44,7 +66,16 @@ pub fn amount(text: &str) -> Result<Minor, String> {
 pub fn positive(text: &str) -> Result<Minor, String> {
     let below = text.strip_prefix('-');
     let amount = amount(below.unwrap_or(text))?;
-    if below.is_none() && amount.is_positive() { Ok(amount) } else { Err("it has to be more than 0.00".into()) }
+    if below.is_none() && amount.is_positive() {
+        Ok(amount)
+    } else {
+        Err(format!("it has to be more than {}", Minor::ZERO))
+    }
+}
+
+/// The decimals of a currency.
+pub fn decimals(text: &str) -> Result<Decimals, String> {
+    text.parse().ok().and_then(Decimals::new).ok_or_else(|| format!("choose from 0 to {}", Decimals::MAX.places()))
 }
 
 /// `3.50` is 350 hundredths. The exchange checks that the price is on the ladder.

@@ -31,7 +31,7 @@ pub struct SpArgs {
     /// Bet this much that the runner wins.
     #[arg(long, group = "side", value_name = "STAKE", value_parser = parse::positive, allow_negative_numbers = true)]
     back: Option<Minor>,
-    /// Bet against the runner, and lose at most this much if it wins: 10.00 or more.
+    /// Bet against the runner, and lose at most this much if it wins: 1000 minor units or more.
     #[arg(long, group = "side", value_name = "AMOUNT", value_parser = liability, allow_negative_numbers = true)]
     lay_liability: Option<Minor>,
     /// The lowest price for a back, or the highest for a lay. Defaults to any.

@@ -8,10 +8,14 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
+use stakehold_actors::domain::decimals::Decimals;
 
 use super::SettingsArg;
 use crate::{
-    cli::{self, commands::ctl::show},
+    cli::{
+        self,
+        commands::ctl::{parse, show},
+    },
     server::logging,
     tools::{
         log::export,
@@ -36,6 +40,9 @@ pub struct ScanArgs {
     file: PathBuf,
     #[command(flatten)]
     settings: SettingsArg,
+    /// Decimal places of the currency in a file of events. An export has its own.
+    #[arg(long, value_name = "N", default_value = "2", value_parser = parse::decimals)]
+    decimals: Decimals,
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -44,12 +51,14 @@ pub struct ScanArgs {
 pub fn run(args: &ScanArgs) -> Result<(), String> {
     let (settings, name) = (args.settings.load()?, args.file.display());
     let scanned = if args.file.is_dir() {
+        export::read_decimals(&args.file).map_err(|error| error.0)?.show();
         // The export's own error names the file and line, which a count of events would not.
         let (events, mut failure) = (export::read_as_json(&args.file).map_err(|error| error.0)?, None);
         let events = events.map_while(|event| event.map_err(|error| failure = Some(error.0)).ok());
         let scanned = watch::scan(events.map(|(_, json)| Ok(json)), &settings);
         failure.map_or(Ok(scanned), Err)?
     } else {
+        args.decimals.show();
         let input = open(&args.file).map_err(|error| format!("{name} cannot be read: {error}."))?;
         watch::scan(lines(input), &settings)
     };

@@ -1,6 +1,10 @@
 //! The page at which a visitor pays a deposit with play money, and can take it back.
 
-use stakehold_actors::domain::{payments::Flow, types::Minor};
+use stakehold_actors::domain::{
+    decimals::Decimals,
+    payments::{Currency, Flow},
+    types::Minor,
+};
 
 use super::Books;
 use crate::protocol::payments::generic::{Record, Status};
@@ -27,7 +31,8 @@ pub(super) fn page(record: &Record) -> String {
         Status::Succeeded | Status::Returned => ("The money was taken back.", &[]),
         Status::Failed => ("This deposit was declined or cancelled.", &[]),
     };
-    let Record { reference, amount, .. } = record;
+    let Record { reference, amount, currency, .. } = record;
+    let amount = Currency::new(currency).map_or(Decimals::TWO, Decimals::of).format(amount.0);
     let button = |(action, label): &(&str, &str)| {
         format!(r#"<button formaction="/checkout/{reference}/{action}">{label}</button> "#)
     };

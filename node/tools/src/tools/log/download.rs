@@ -13,12 +13,12 @@ use futures::{StreamExt as _, stream};
 use hyper::{Method, StatusCode};
 use stakehold_actors::{
     api::{LedgerView, Request, Response},
-    domain::records::Record,
+    domain::{decimals::Decimals, records::Record},
 };
 use stakehold_raft::CellId;
 use tokio::time::{Instant, sleep};
 
-use super::export::{CellFiles, MANIFEST, Manifest, VERSION};
+use super::export::{CellFiles, DECIMALS, MANIFEST, Manifest, VERSION};
 use crate::{
     client::{ClientError, HttpClient, rest, unexpected},
     protocol::{
@@ -73,6 +73,7 @@ pub async fn export(client: &HttpClient, dir: &Path) -> Result<Vec<Checkpoint>, 
     }
     // An audit is of no use without a log.
     checkpoint(client, CellId(0)).await?;
+    let decimals = client.decimals().await?;
     let audit = match client.call(Request::Audit).await? {
         Response::Audit(audit) => audit,
         other => return Err(unexpected(&other)),
@@ -87,6 +88,10 @@ pub async fn export(client: &HttpClient, dir: &Path) -> Result<Vec<Checkpoint>, 
         let in_all = |number: &u64| cuts.iter().map(|found| found.get(number).copied()).collect::<Option<Vec<u64>>>();
         let cuts = cuts.first().and_then(|first| first.keys().rev().find_map(in_all));
         let cuts = cuts.ok_or_else(|| ClientError::Protocol("The logs do not have the audit's cut.".into()))?;
+        if decimals != Decimals::TWO {
+            let text = format!("{}\n", decimals.places());
+            files::create(&dir.join(DECIMALS), text.as_bytes(), files::PUBLIC).map_err(unwritable(dir))?;
+        }
         let manifest = Manifest { version: VERSION, cuts, audit: (&*audit).into() };
         let text = serde_json::to_string_pretty(&manifest).expect("plain data") + "\n";
         files::create(&dir.join(MANIFEST), text.as_bytes(), files::PUBLIC).map_err(unwritable(dir))

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! DIR/export.json        the audit's totals, and the leaf of its cut in each cell; written last
+//! DIR/decimals.json      the decimals of the currency, unless they are two; not signed
 //! DIR/cK/checkpoint      a signed checkpoint that covers the cut
 //! DIR/cK/leaves          that tree's leaves, one to a line
 //! DIR/cK/hashes          their hashes, 32 bytes each, with which a verifier finds a changed line
@@ -15,7 +16,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::api::AuditView;
+use stakehold_actors::{api::AuditView, domain::decimals::Decimals};
 use stakehold_raft::{CellId, Cells, journal::Position};
 
 use crate::protocol::{
@@ -25,6 +26,7 @@ use crate::protocol::{
 };
 
 pub(super) const MANIFEST: &str = "export.json";
+pub(super) const DECIMALS: &str = "decimals.json";
 pub(super) const VERSION: u32 = 1;
 const MANIFEST_BYTES_MAX: usize = 1 << 20;
 const RECORD_BYTES_MAX: u64 = 4 << 20;
@@ -55,6 +57,17 @@ pub fn read_as_json(dir: &Path) -> Result<impl Iterator<Item = Result<(u64, Stri
         (event.position.at, String::from_utf8_lossy(&json::bytes(&JournalEvent::from(event))).into_owned())
     };
     Ok(read_export(dir)?.into_iter().flatten().map(move |event| event.map(render)))
+}
+
+/// The decimals of the exported cluster's currency.
+#[doc(hidden)]
+pub fn read_decimals(dir: &Path) -> Result<Decimals, ExportError> {
+    let path = dir.join(DECIMALS);
+    if !path.exists() {
+        return Ok(Decimals::TWO);
+    }
+    let places = super::read_text(&path, MANIFEST_BYTES_MAX).map_err(ExportError)?.trim().parse().ok();
+    places.and_then(Decimals::new).ok_or_else(|| ExportError(format!("{} is damaged.", path.display())))
 }
 
 /// One cell's events, in order. It ends after its first error.

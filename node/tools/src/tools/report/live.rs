@@ -25,6 +25,7 @@ fn source(error: impl ToString) -> ReportError {
 /// # Errors
 /// If the token may not read the journal, a cell does not answer or lacks records, or the output fails.
 pub async fn run(targets: &[Target], mut report: Report<'_>) -> Result<(), ReportError> {
+    HttpClient::with_failover(targets).map_err(source)?.decimals().await.map_err(source)?.show();
     let cut = cut(targets).await?;
     for &cell in cut.keys() {
         let oldest = next(&mut from_start(targets, cell, &[])?, cell).await?;

@@ -76,6 +76,7 @@ impl From<ExportError> for ReportError {
 /// # Errors
 /// If the export cannot be read, or the output fails.
 pub fn from_export(dir: &Path, mut report: Report<'_>) -> Result<(), ReportError> {
+    export::read_decimals(dir)?.show();
     let mut known_until = 0;
     for event in export::read_as_json(dir)? {
         let (at, json) = event?;

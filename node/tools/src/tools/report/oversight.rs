@@ -34,7 +34,7 @@ impl Table for Limits {
             Field::word(change),
             Field::maybe(kind, Field::word),
             Field::maybe(period, Field::word),
-            Field::maybe(amount, Field::decimal),
+            Field::maybe(amount, Field::amount),
             Field::maybe(until, Field::time),
         ]);
         Ok(sheet.item(entry.at, &fields)?)
@@ -59,7 +59,7 @@ impl Table for Acts {
         fields.extend([actor(act.actor), Field::Text(act.deed.action)]);
         fields.extend([act.deed.account, act.deed.market, act.deed.staff].map(|id| Field::maybe(id, Field::number)));
         fields.extend([
-            Field::maybe(act.deed.amount, Field::decimal),
+            Field::maybe(act.deed.amount, Field::amount),
             Field::maybe(act.deed.reference, Field::Text),
             Field::Text(act.deed.detail),
             Field::Text(act.reason),

@@ -14,6 +14,7 @@ use std::{
 };
 
 use serde::Serialize;
+use stakehold_actors::domain::decimals::Decimals;
 
 use super::Period;
 use crate::protocol::json;
@@ -35,9 +36,13 @@ impl Field {
         Self::Plain(number.to_string())
     }
 
-    /// A value in hundredths that has no meaningful total.
-    pub fn decimal(hundredths: impl Into<i128>) -> Self {
-        Self::Plain(decimal(hundredths.into()))
+    /// Minor units that have no meaningful total.
+    pub fn amount(minor: impl Into<i128>) -> Self {
+        Self::Plain(Decimals::shown().format(minor))
+    }
+
+    pub fn price(hundredths: impl Into<i128>) -> Self {
+        Self::Plain(Decimals::TWO.format(hundredths))
     }
 
     pub fn time(ms: u64) -> Self {
@@ -57,7 +62,7 @@ impl Field {
         match self {
             Self::Empty => String::new(),
             Self::Plain(text) => text.clone(),
-            Self::Sum(amount) => decimal(*amount),
+            Self::Sum(amount) => Decimals::shown().format(*amount),
             // Always quoted, because some spreadsheets split at semicolons.
             Self::Text(text) => {
                 let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
@@ -67,11 +72,6 @@ impl Field {
             }
         }
     }
-}
-
-fn decimal(hundredths: i128) -> String {
-    let (sign, size) = (if hundredths < 0 { "-" } else { "" }, hundredths.unsigned_abs());
-    format!("{sign}{}.{:02}", size / 100, size % 100)
 }
 
 pub(super) fn time(ms: u64) -> String {

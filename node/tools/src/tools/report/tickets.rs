@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
+    decimals::Decimals,
     sportsbook::{TicketId, TicketStatus},
     types::Minor,
 };
@@ -36,7 +37,7 @@ impl Table for Tickets {
             Some(_) => return Ok(()),
         };
         let before = self.paid.insert(ticket.ticket, paid).flatten().unwrap_or_default();
-        let leg = |leg: &TicketLeg| format!("{}:{}@{}", leg.market, leg.runner, Minor(leg.price.into()));
+        let leg = |leg: &TicketLeg| format!("{}:{}@{}", leg.market, leg.runner, Decimals::TWO.format(leg.price));
         let legs = ticket.legs.iter().map(leg).collect::<Vec<_>>().join(" ");
         let mut fields = entry.place();
         fields.extend([Field::number(ticket.account), Field::number(ticket.ticket), Field::word(change)]);

@@ -51,7 +51,7 @@ impl Table for Wagers {
             let FillEvent { account, market, runner, order, side, price, size, kind, .. } = entry.data()?;
             let mut fields = entry.place();
             fields.extend([account.0, market.0, runner.0, order.0].map(Field::number));
-            fields.extend([Field::word(side), Field::word(kind), Field::decimal(price)]);
+            fields.extend([Field::word(side), Field::word(kind), Field::price(price)]);
             fields.extend([size, position::cost(side, size, price)].map(|amount| Field::Sum(amount.0.into())));
             self.waiting.push_back(Wager { at: entry.at, order, fields, reference: None });
         } else if !self.waiting.is_empty() {

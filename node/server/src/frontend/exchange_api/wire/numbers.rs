@@ -1,10 +1,15 @@
 //! Amounts, prices and percentages as JSON numbers. Digits are read and written exactly, never through a float.
 
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::types::Minor;
 
 use crate::protocol::decimal::Micros;
+
+/// The currency's decimals. Serde passes no context to a value, and a process runs one node.
+static MONEY_PLACES: AtomicU8 = AtomicU8::new(2);
 
 /// An amount, written in units of the currency: `12.5`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,6 +24,22 @@ pub struct Price(pub u32);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Decimal(pub i64);
 
+impl Money {
+    /// Call this before the API is served.
+    pub fn use_decimals(places: u8) {
+        MONEY_PLACES.store(places, Relaxed);
+    }
+
+    fn places() -> u32 {
+        MONEY_PLACES.load(Relaxed).into()
+    }
+
+    /// Millionths to the minor unit.
+    fn step() -> i64 {
+        Micros::ONE / 10_i64.pow(Self::places())
+    }
+}
+
 impl Decimal {
     pub const ZERO: Self = Self(0);
     const HUNDREDTH: i64 = Micros::ONE / 100;
@@ -26,6 +47,10 @@ impl Decimal {
     /// Also converts basis points to percent.
     pub fn from_hundredths(hundredths: impl Into<i64>) -> Self {
         Self(hundredths.into().saturating_mul(Self::HUNDREDTH))
+    }
+
+    pub fn from_money(amount: Minor) -> Self {
+        Self(amount.0.saturating_mul(Money::step()))
     }
 
     /// Converts a reduction factor to percent.
@@ -42,18 +67,25 @@ impl Decimal {
 
     /// `None` if it has a fraction of the minor unit.
     pub fn money(self) -> Option<Minor> {
-        (self.0 % Self::HUNDREDTH == 0).then_some(Minor(self.0 / Self::HUNDREDTH))
+        self.in_steps(Money::step()).map(Minor)
     }
 
     /// The odds in hundredths, if that is exact.
     pub fn price(self) -> Option<u32> {
-        self.money()?.0.try_into().ok()
+        self.in_steps(Self::HUNDREDTH)?.try_into().ok()
+    }
+
+    fn in_steps(self, step: i64) -> Option<i64> {
+        (self.0 % step == 0).then_some(self.0 / step)
     }
 }
 
 impl Serialize for Money {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        write_scaled(self.0.0, 2, serializer)
+        match Self::places() {
+            0 => write_scaled(self.0.0.saturating_mul(10), 1, serializer),
+            places => write_scaled(self.0.0, places, serializer),
+        }
     }
 }
 

@@ -335,6 +335,7 @@ pub static ROUTES: &[Route] = &[
     payments::REJECT,
     payments::LIST,
     payments::PROVIDERS,
+    payments::CURRENCY,
     payments::RECONCILE,
     payments::RECONCILIATION,
     payments::STRIPE_WEBHOOK,

@@ -16,8 +16,8 @@ use crate::protocol::{
         accounts::MoveMoney,
         lenient,
         payments::{
-            LatestReconciliation, Payment, PaymentProviders, PaymentReconciliation, Payments, ReconcilePayments,
-            WebhookEvent, parse_cursor,
+            ClusterCurrency, LatestReconciliation, Payment, PaymentProviders, PaymentReconciliation, Payments,
+            ReconcilePayments, WebhookEvent, parse_cursor,
         },
     },
     problem::Problem,
@@ -29,6 +29,7 @@ pub enum PaymentRoute {
     Reconcile,
     Reconciliation,
     Webhook(Provider),
+    Currency,
 }
 
 const FILTERS: &[Parameter] =
@@ -140,6 +141,11 @@ pub(super) const PROVIDERS: Route = special(
     PaymentRoute::Providers,
 )
 .answer::<PaymentProviders>();
+
+pub(super) const CURRENCY: Route =
+    special(Method::GET, "/v1/currency", "currency", "Get the currency and its decimals", PaymentRoute::Currency)
+        .public()
+        .answer::<ClusterCurrency>();
 
 pub(super) const RECONCILE: Route = special(
     Method::POST,

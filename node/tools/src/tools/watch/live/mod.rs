@@ -113,6 +113,7 @@ async fn origin(targets: &[Target], nodes: &[HttpClient]) -> Result<Origin, Watc
         }
     };
     Filer::new(nodes).check_rights().await?;
+    HttpClient::with_failover(targets)?.decimals().await?.show();
     Ok(origin)
 }
 

@@ -143,8 +143,7 @@ impl PlaceReport {
         if let Some(limit) = &mut instruction.limit_order {
             is_fill_or_kill = limit.time_in_force.is_some();
             // Strict clients require a size, also with a target.
-            limit.size =
-                Some(limit.stake().map_or(limit.size.unwrap_or_default(), |stake| Decimal::from_hundredths(stake.0)));
+            limit.size = Some(limit.stake().map_or(limit.size.unwrap_or_default(), Decimal::from_money));
         }
         let (status, error_code) = verdict(&outcome);
         let order_status = outcome.as_ref().ok().map(|order| match order {

@@ -116,7 +116,7 @@ async fn halves(
         handicap: Some(Decimal::ZERO),
         limit_order: Some(LimitOrder {
             price: replace.new_price,
-            size: order.map(|order| Decimal::from_hundredths(order.size.0)),
+            size: order.map(|order| Decimal::from_money(order.size)),
             persistence_type: order.map(|order| order.persistence),
             ..LimitOrder::default()
         }),

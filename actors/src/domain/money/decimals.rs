@@ -1,0 +1,77 @@
+//! How many decimal places separate a currency's unit from its minor unit.
+
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+
+use super::payments::Currency;
+
+/// See [`Decimals::show`].
+static SHOWN: AtomicU8 = AtomicU8::new(Decimals::TWO.0);
+
+/// The currencies of ISO 4217 that do not have two decimals.
+const EXCEPTIONS: [(u8, &str); 3] = [
+    (0, "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF"),
+    (3, "BHD IQD JOD KWD LYD OMR TND"),
+    (4, "CLF UYW"),
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Decimals(u8);
+
+impl Decimals {
+    pub const TWO: Self = Self(2);
+    pub const MAX: Self = Self(4);
+
+    pub fn new(places: u8) -> Option<Self> {
+        (places <= Self::MAX.0).then_some(Self(places))
+    }
+
+    /// As ISO 4217 has them, and two for an unknown code.
+    pub fn of(currency: Currency) -> Self {
+        let found = EXCEPTIONS.iter().find(|(_, codes)| codes.contains(&currency.to_string()));
+        found.map_or(Self::TWO, |(places, _)| Self(*places))
+    }
+
+    pub fn places(self) -> u8 {
+        self.0
+    }
+
+    /// Minor units to the unit.
+    pub fn unit(self) -> i64 {
+        10_i64.pow(self.0.into())
+    }
+
+    /// Such as `-12.34`.
+    pub fn format(self, minor: impl Into<i128>) -> String {
+        let (minor, unit) = (minor.into(), u128::from(self.unit().unsigned_abs()));
+        let (sign, size) = (if minor < 0 { "-" } else { "" }, minor.unsigned_abs());
+        match usize::from(self.0) {
+            0 => format!("{sign}{size}"),
+            width => format!("{sign}{}.{:0width$}", size / unit, size % unit),
+        }
+    }
+
+    /// Makes this process display every [`Minor`](crate::domain::types::Minor) with these decimals. It is for a command
+    /// that talks to one cluster. A node never calls it, so text that a cell stores is equal on all replicas.
+    pub fn show(self) {
+        SHOWN.store(self.0, Relaxed);
+    }
+
+    /// Two, unless [`show`](Self::show) was called.
+    pub fn shown() -> Self {
+        Self(SHOWN.load(Relaxed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_amount_has_the_decimals_of_its_currency() {
+        for (code, text) in
+            [("jpy", "-5005"), ("GBP", "-50.05"), ("ZZZ", "-50.05"), ("KWD", "-5.005"), ("CLF", "-0.5005")]
+        {
+            assert_eq!(Decimals::of(Currency::new(code).unwrap()).format(-5005), text);
+        }
+    }
+}
