@@ -10,7 +10,7 @@
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
 //! - The record of all changes: `journal`, `ledger_log`.
-//! - Reads: [`views`], `audit`, `snapshot`.
+//! - Reads: [`views`], `audit`, `payouts`, `snapshot`.
 //! - After a restore: `recovery`.
 //! - Memory access: `markets`, `prefetch`.
 
@@ -41,6 +41,7 @@ mod order_details;
 mod orders;
 mod payment_postings;
 mod payments;
+mod payouts;
 mod prefetch;
 mod protection;
 mod recovery;

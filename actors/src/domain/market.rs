@@ -1,6 +1,7 @@
 //! One market: its order books, positions, lifecycle and settlement. [`Market`] describes how to drive it.
 
 mod accounts;
+mod at_stake;
 mod batch;
 mod cancel;
 mod cash_out;

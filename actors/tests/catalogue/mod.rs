@@ -1,10 +1,13 @@
 //! The catalogue, order details, cleared markets, betting products and their journal records, on one pure cell.
 
 mod admin;
+mod cases;
 mod cleared;
 mod filing;
+mod four_eyes;
 mod markets;
 mod orders;
+mod payouts;
 mod products;
 mod protection;
 mod rig;

@@ -185,8 +185,8 @@ fn a_hold_lapses_unless_confirmed_and_a_repeat_does_not_reopen_a_case() {
 }
 
 #[test]
-fn holds_and_cases_are_rationed() {
-    let mut rig = Rig::new(format::NEWEST);
+fn the_first_format_with_cases_rations_them_and_their_holds() {
+    let mut rig = Rig::new(format::CASES);
     rig.has_twin = false;
     let cases: Vec<_> = (0..CASES_KEPT as u64).map(|day| rig.open_case(LAYER, day).unwrap()).collect();
     assert_eq!(cases.iter().filter(|case| case.holds(rig.now)).count(), HOLDS_PER_HOUR_MAX);

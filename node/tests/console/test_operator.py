@@ -138,6 +138,7 @@ def test_money_equals_the_audit_and_leads_to_debtors(cluster, visit):
     wait_for(lambda: cluster.get("/audit")["owed"])
     button(page, "Run audit").click()
     expect(tile(page, "Debts")).to_have_text("29.00")
+    expect(rows(page, "Worst case").filter(has_text="Debt").locator("td.num")).to_have_text("29.00")
     audit = cluster.get("/audit")
     classes = ["available", "margin", "held", "in_flight", "clearing", "owed", "commission", "rounding", "cross"]
     amounts = [*(audit[name] for name in classes), -audit["external"], 0]

@@ -1,5 +1,5 @@
-//! Checks the four-eyes policy on one account's payments against a plain model. Proposals and decisions are repeated
-//! and come late, the policy reaches the account's cell late, and that cell crashes.
+//! Checks the four-eyes policy on two accounts' payments against a plain model. Proposals and decisions are repeated
+//! and come late, the policy reaches the accounts' cell late, and that cell crashes.
 //!
 //! Approvals need days to pass, so they have cells and a random stream of their own.
 
@@ -37,6 +37,7 @@ const BALANCE: i64 = 1_000_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Payment {
     reference: u64,
+    account: AccountId,
     amount: i64,
 }
 
@@ -61,8 +62,8 @@ enum Answer {
 #[derive(Debug, Default)]
 struct Model {
     four_eyes: bool,
-    /// By reference, each with its time if it counts towards the threshold.
-    paid: BTreeMap<u64, (i64, Option<Stamp>)>,
+    /// By reference, each with its time if it counts towards the threshold, and its actor unless it was approved.
+    paid: BTreeMap<u64, (Payment, Option<Stamp>, Option<Actor>)>,
     proposals: BTreeMap<ApprovalId, Proposal>,
 }
 
@@ -84,12 +85,18 @@ impl Model {
                 Answer::Waits(*id)
             };
         }
-        let counts = |(amount, at): &&(i64, Option<Stamp>)| {
-            amount.signum() == payment.amount.signum() && at.is_some_and(|at| now / HOUR_MS - at / HOUR_MS <= 24)
-        };
-        let total: i64 = self.paid.values().filter(counts).map(|(amount, _)| amount).sum();
-        if !self.four_eyes || (total + payment.amount).abs() <= THRESHOLD {
-            self.paid.insert(payment.reference, (payment.amount, self.four_eyes.then_some(now)));
+        let (mut of_account, mut of_staff) = (0, 0);
+        for (other, at, alone) in self.paid.values() {
+            if other.amount.signum() == payment.amount.signum()
+                && at.is_some_and(|at| now / HOUR_MS - at / HOUR_MS <= 24)
+            {
+                of_account += if other.account == payment.account { other.amount.abs() } else { 0 };
+                of_staff +=
+                    if matches!(actor, Actor::Staff(_)) && *alone == Some(actor) { other.amount.abs() } else { 0 };
+            }
+        }
+        if !self.four_eyes || of_account.max(of_staff) + payment.amount.abs() <= THRESHOLD {
+            self.paid.insert(payment.reference, (payment, self.four_eyes.then_some(now), Some(actor)));
             return Answer::Paid;
         }
         let waiting = self.proposals.values().filter(|proposal| proposal.end.is_none() && proposal.proposer == actor);
@@ -115,7 +122,7 @@ impl Model {
             }
             _ => {
                 if approves {
-                    self.paid.entry(proposal.payment.reference).or_insert((proposal.payment.amount, Some(now)));
+                    self.paid.entry(proposal.payment.reference).or_insert((proposal.payment, Some(now), None));
                 }
                 Answer::Decided(outcome)
             }
@@ -131,7 +138,7 @@ fn by(actor: Actor, command: Command) -> Command {
     Command::By(Box::new(Attributed { actor, reason: String::new(), command }))
 }
 
-fn payment_command(account: AccountId, Payment { reference, amount }: Payment) -> Command {
+fn payment_command(Payment { reference, account, amount }: Payment) -> Command {
     let reference = Reference::new(&format!("p{reference}")).expect("visible ASCII");
     match amount {
         0.. => Command::Deposit { account, amount: Minor(amount), reference },
@@ -178,12 +185,15 @@ fn answer_of(verdict: Option<Verdict>) -> Option<Answer> {
 pub(super) fn episode(seed: u64) -> Result<(), Violation> {
     let mut rng = Rng::new(rng::of(seed, &[APPROVALS]));
     let (mut world, mut model, mut now) = (World::new(Cells::new(2).expect("a power of two")), Model::default(), 1);
-    let account = AccountId(world.placed_in(kind::ACCOUNT, CELL, 1));
+    let first = world.placed_in(kind::ACCOUNT, CELL, 1);
+    let accounts = [first, world.placed_in(kind::ACCOUNT, CELL, first + 1)].map(AccountId);
     for cell in [HOME, CELL] {
         world.command(cell, now, Command::Raise { format: format::NEWEST });
     }
-    world.command(CELL, now, Command::CreateAccount { account, name: "u".into() });
-    world.command(CELL, now, payment_command(account, Payment { reference: u64::MAX, amount: BALANCE }));
+    for account in accounts {
+        world.command(CELL, now, Command::CreateAccount { account, name: "u".into() });
+        world.command(CELL, now, payment_command(Payment { reference: u64::MAX, account, amount: BALANCE }));
+    }
     enact_policy(&mut world);
     for step in 0..STEPS {
         now += rng.below(3) * HOUR_MS / 2;
@@ -197,10 +207,11 @@ pub(super) fn episode(seed: u64) -> Result<(), Violation> {
         let actor = [Actor::Operator, Actor::Staff(StaffId(1)), Actor::Staff(StaffId(2))][rng.below(3) as usize];
         let (command, must) = if rng.percent(60) {
             let reference = (step / 3).saturating_sub(rng.below(6));
-            let payment =
-                Payment { reference, amount: [600, -600, 400, -400, -1][(rng::of(seed, &[reference]) % 5) as usize] };
+            let dice = (rng::of(seed, &[reference]) % 10) as usize;
+            let account = accounts[dice / 5];
+            let payment = Payment { reference, account, amount: [600, -600, 400, -400, -1][dice % 5] };
             let actor = if payment.amount < 0 && rng.percent(60) { Actor::Account(account) } else { actor };
-            (by(actor, payment_command(account, payment)), model.pay(now, actor, payment))
+            (by(actor, payment_command(payment)), model.pay(now, actor, payment))
         } else {
             let approval = approval_id((model.proposals.len() as u64 + 1).saturating_sub(rng.below(6)));
             let roles = Roles::of(&[if rng.percent(80) { Role::Payments } else { Role::Trader }]);
@@ -216,9 +227,12 @@ pub(super) fn episode(seed: u64) -> Result<(), Violation> {
         if rng.percent(2) {
             world.restart(CELL)?;
         }
-        let is = world.books.cell(CELL).account_view(account).map(|view| view.available.0);
-        let must = BALANCE + model.paid.values().map(|(amount, _)| amount).sum::<i64>();
-        ensure!(is == Some(must), "Reference", "after {command:?} the balance is {is:?} and must be {must}");
+        for account in accounts {
+            let is = world.books.cell(CELL).account_view(account).map(|view| view.available.0);
+            let own = model.paid.values().filter(|(payment, ..)| payment.account == account);
+            let must = BALANCE + own.map(|(payment, ..)| payment.amount).sum::<i64>();
+            ensure!(is == Some(must), "Reference", "after {command:?} the balance is {is:?} and must be {must}");
+        }
     }
     check_acts(&world, &model)
 }

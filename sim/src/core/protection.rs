@@ -8,7 +8,7 @@ mod model;
 use std::collections::VecDeque;
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, Attributed},
+    admin::{Actor, AdminCommand, Attributed, StaffId},
     cases::{CaseId, Finding, Review, Rule, Subject},
     cell::views::Needed,
     command::{Admission, Command, CreditKind, Effect, Fund, Instruction, Message, Verdict},
@@ -227,6 +227,11 @@ impl Run {
         let (summary, figures, leaves, related) = ("dumping".into(), vec![], vec![], vec![]);
         let finding =
             Box::new(Finding { rule: Rule::Dumping, subject, at, summary, figures, leaves, related, hold: true });
+        // A case without a hold must not take the place of the one that follows.
+        if self.rng.percent(30) {
+            let harmless = Box::new(Finding { hold: false, ..*finding.clone() });
+            self.command(WALLET, Command::OpenCase { actor: Actor::Staff(StaffId(1)), finding: harmless })?;
+        }
         let opened = self.model.cases.entry(at / DAY_MS).or_insert((self.now, None)).0;
         match self.command(WALLET, Command::OpenCase { actor, finding })? {
             Verdict::Case(case) if case.opened == opened => self.cases.push((case.id, at / DAY_MS)),

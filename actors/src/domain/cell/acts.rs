@@ -8,7 +8,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Command, Verdict},
     format,
-    money::payments::{Flow, NewPayment, PaymentCommand},
+    money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
     oversight::admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     records::Record,
     retries::{content::ANY_CONTENT, references::Known},
@@ -31,15 +31,21 @@ impl Cell {
         {
             deed.account = self.cases.get(case).and_then(|case| case.finding.subject.account());
         }
-        if let Some(pending) =
-            self.admin.approvals.pending().find(|pending| is_same_call(&pending.command, &given.command))
-        {
+        if let Some(pending) = self.admin.approvals.pending().find(|pending| is_retry(&pending.command, &given)) {
             return Ok(Verdict::ApprovalRequired(pending.id));
         }
-        if let Some(role) = self.approver_of(ctx.stamp, &given.command) {
+        let scrutiny = self.scrutiny_of(ctx.stamp, given.actor, &given.command);
+        if let Some(role) = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny)) {
+            // Its deed does not show the new names, so nobody could check the proposal.
+            if matches!(given.command, Command::UpdateMarket { .. }) {
+                return Ok(Verdict::Forbidden);
+            }
             return self.propose(ctx, given, deed, role);
         }
-        let verdict = self.perform(ctx, given.command);
+        let verdict = self.perform(ctx, given.actor, given.command);
+        if let Some(scrutiny) = scrutiny.filter(|_| verdict.is_ok()) {
+            self.count_solo(ctx.stamp, given.actor, scrutiny);
+        }
         if let Ok(Verdict::MarketCreated(market)) = verdict {
             deed.market = Some(market);
         }
@@ -65,7 +71,16 @@ impl Cell {
     }
 
     /// Runs a command that needs no approval, or has it.
-    pub(super) fn perform(&mut self, ctx: &mut ApplyContext<'_>, command: Command) -> Result<Verdict, Refusal> {
+    pub(super) fn perform(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        actor: Actor,
+        command: Command,
+    ) -> Result<Verdict, Refusal> {
+        if self.approves_own_withdrawal(actor, &command) {
+            return Err(Refusal::OwnProposal);
+        }
+        let withdrawal = new_payment(&command).filter(|call| call.flow == Flow::Withdrawal).map(|call| call.id);
         let payment = payment_of(&command).filter(|_| self.admin.policy.four_eyes);
         let verdict = match command {
             Command::Admin(command) => self.administer(ctx, *command).map(|()| Verdict::Done)?,
@@ -74,7 +89,27 @@ impl Cell {
         if let Some((account, direction, amount)) = payment {
             self.admin.restrictions(account).count_payment(ctx.stamp, direction, amount);
         }
+        if let Some(id) = withdrawal {
+            self.note_requester(id, actor);
+        }
         Ok(verdict)
+    }
+
+    fn note_requester(&mut self, id: PaymentId, actor: Actor) {
+        if self.format >= format::OVERSIGHT_SAFEGUARDS && !matches!(actor, Actor::Account(_)) {
+            let (requesters, payments) = (Arc::make_mut(&mut self.admin.requesters), &self.payments);
+            requesters
+                .retain(|number, _| payments.get(*number).is_some_and(|payment| payment.status().is_unfinished()));
+            requesters.extend(payments.by_id(id).map(|payment| (payment.number, actor)));
+        }
+    }
+
+    fn approves_own_withdrawal(&self, actor: Actor, command: &Command) -> bool {
+        let Command::Payment(command) = command else { return false };
+        let PaymentCommand::Review { payment, approves: true, .. } = **command else { return false };
+        self.admin.policy.four_eyes
+            && self.admin.requesters.get(&payment) == Some(&actor)
+            && self.payments.get(payment).is_some_and(|payment| payment.status() == PaymentStatus::AwaitingApproval)
     }
 
     /// The next act, which involves no approval.
@@ -106,9 +141,13 @@ pub(super) fn new_payment(command: &Command) -> Option<&NewPayment> {
 }
 
 /// A payment's retry carries another id.
-fn is_same_call(one: &Command, other: &Command) -> bool {
-    match new_payment(one).zip(new_payment(other)) {
-        Some((first, second)) => payment_of(one) == payment_of(other) && first.reference == second.reference,
-        None => one == other,
+fn is_retry(pending: &Command, Attributed { actor, command, .. }: &Attributed) -> bool {
+    // These wait only when staff give them. A customer's own exclusion must not wait behind an equal proposal.
+    if matches!(command, Command::Protect { .. } | Command::Sportsbook(_)) && !matches!(actor, Actor::Staff(_)) {
+        return false;
+    }
+    match new_payment(pending).zip(new_payment(command)) {
+        Some((first, second)) => payment_of(pending) == payment_of(command) && first.reference == second.reference,
+        None => pending == command,
     }
 }

@@ -6,13 +6,14 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Message,
     format,
+    money::wallet::Wallet,
     oversight::{
         admin::{
             AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Staff, StaffId, StaffView, Standing,
         },
         login::Holder,
     },
-    types::{AccountId, Refusal},
+    types::{AccountId, Minor, Refusal},
 };
 
 /// The four-eyes policy can be turned on only with this many admins.
@@ -128,6 +129,11 @@ impl Cell {
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),
             AdminQuery::Cases(query) => AdminOutcome::Cases(self.cases.find(query)),
             AdminQuery::Case(id) => AdminOutcome::Cases(Vec::from_iter(self.cases.get(*id).cloned())),
+            AdminQuery::Payouts(after) => AdminOutcome::Payouts(self.revocable_payouts(*after)),
+            AdminQuery::Available(accounts) => {
+                let available = |account: &AccountId| self.wallets.get(*account).map_or(Minor::ZERO, Wallet::available);
+                AdminOutcome::Available(accounts.iter().map(available).collect())
+            }
         }
     }
 }

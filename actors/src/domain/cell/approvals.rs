@@ -13,32 +13,95 @@ use super::{
 };
 use crate::domain::{
     command::{Command, Verdict},
+    format,
+    listing::catalogue::MarketUpdate,
+    market::Market,
     ordering::deadlines::Deadline,
-    oversight::admin::{
-        APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Deed, Direction,
-        Role, UNOPPOSED_MS,
+    oversight::{
+        admin::{
+            APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Deed,
+            Direction, Movement, Role, StaffId, UNOPPOSED_MS,
+        },
+        protection::ProtectionChange::{Exclude, TimeOut},
     },
     retries::{
         content::{ANY_CONTENT, content},
         references::{Known, Stored},
     },
+    sportsbook::{BookCommand, Offer},
     types::{AccountId, MarketId, Minor, Refusal},
 };
 
+/// When a command needs a second person.
+#[derive(Clone, Copy)]
+pub(super) enum Scrutiny {
+    Always(Role),
+    /// Above the payment threshold.
+    Payment(AccountId, Direction, Minor),
+    /// Above the market threshold.
+    Market(MarketId, Minor),
+}
+
 impl Cell {
     /// The role whose approval the command needs, if any.
-    pub(super) fn approver_of(&self, now: Stamp, command: &Command) -> Option<Role> {
-        let policy = Some(self.admin.policy).filter(|policy| policy.four_eyes)?;
-        if let Some((account, direction, amount)) = payment_of(command) {
-            return self.is_large_payment(now, account, direction, amount).then_some(Role::Payments);
+    pub(super) fn approver_of(&self, now: Stamp, actor: Actor, scrutiny: Scrutiny) -> Option<Role> {
+        let solo = |movement| {
+            self.supervised_staff(actor).map_or(Minor::ZERO, |staff| self.admin.solo.before(now, staff, movement))
+        };
+        match scrutiny {
+            Scrutiny::Always(role) => Some(role),
+            Scrutiny::Payment(account, direction, amount) => self
+                .is_large_payment(now, account, direction, amount, solo(Movement::Payment(direction)))
+                .then_some(Role::Payments),
+            Scrutiny::Market(market, amount) => {
+                (solo(Movement::Market(market)) + amount > self.admin.policy.market_threshold).then_some(Role::Trader)
+            }
         }
+    }
+
+    /// Counts a command that has run without approval.
+    pub(super) fn count_solo(&mut self, now: Stamp, actor: Actor, scrutiny: Scrutiny) {
+        let (movement, amount) = match scrutiny {
+            Scrutiny::Always(_) => return,
+            Scrutiny::Payment(_, direction, amount) => (Movement::Payment(direction), amount),
+            Scrutiny::Market(market, amount) => (Movement::Market(market), amount),
+        };
+        if let Some(staff) = self.supervised_staff(actor) {
+            Arc::make_mut(&mut self.admin.solo).count(now, staff, movement, amount);
+        }
+    }
+
+    /// Some rules bind only people. Programs such as feeds use the operator's token, which can bet for any account.
+    fn supervised_staff(&self, actor: Actor) -> Option<StaffId> {
+        let Actor::Staff(staff) = actor else { return None };
+        (self.format >= format::OVERSIGHT_SAFEGUARDS).then_some(staff)
+    }
+
+    /// `None` if the policy lets the command run in any case.
+    pub(super) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
+        if !self.admin.policy.four_eyes {
+            return None;
+        }
+        if let Some((account, direction, amount)) = payment_of(command) {
+            return Some(Scrutiny::Payment(account, direction, amount));
+        }
+        let is_staff = self.supervised_staff(actor).is_some();
         match command {
             // Removing a runner voids its bets, and cannot be undone.
-            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
-                let at_stake = self.market(*market)?.summary().matched + self.ticket_risk_peak(*market);
-                (at_stake > policy.market_threshold).then_some(Role::Trader)
+            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => self.at_stake_in(*market),
+            Command::Resettle { market, .. } => self.market(*market).map(|_| Scrutiny::Always(Role::Trader)),
+            // With swapped names, an honest person would settle on the wrong runner.
+            Command::UpdateMarket { market, update, .. } if is_staff && renames(self.market(*market)?, update) => {
+                self.at_stake_in(*market)
             }
-            Command::Resettle { market, .. } => self.market(*market).map(|_| Role::Trader),
+            Command::Sportsbook(command) if is_staff => self.scrutiny_of_book(command),
+            Command::SetDiscount { account, discount_bp, .. } if is_staff => {
+                (*discount_bp > self.wallets.get(*account)?.discount_bp).then_some(Scrutiny::Always(Role::Payments))
+            }
+            // Nobody can shorten these.
+            Command::Protect { account, change: change @ (TimeOut { .. } | Exclude { .. }) } if is_staff => {
+                self.wallets.get(*account).and(change.validate().ok()).map(|()| Scrutiny::Always(Role::Risk))
+            }
             Command::Admin(command) => match **command {
                 // Restricting an account must not wait.
                 AdminCommand::SetStanding { account, standing } => {
@@ -48,7 +111,8 @@ impl Cell {
                     .role()
                     .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
                 _ => command.role(),
-            },
+            }
+            .map(Scrutiny::Always),
             // Those that move money were decided above.
             Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => None,
             Command::CreateAccount { .. }
@@ -85,8 +149,41 @@ impl Cell {
         }
     }
 
-    /// False for a payment that is certain to be refused, so that it takes no approver's time.
-    fn is_large_payment(&self, now: Stamp, account: AccountId, direction: Direction, amount: Minor) -> bool {
+    fn at_stake_in(&self, id: MarketId) -> Option<Scrutiny> {
+        let market = self.market(id)?;
+        let bets =
+            if self.format >= format::OVERSIGHT_SAFEGUARDS { market.at_stake() } else { market.summary().matched };
+        Some(Scrutiny::Market(id, bets + self.ticket_risk_peak(id)))
+    }
+
+    /// Whoever sets prices can give an accomplice all that the offer's limits allow, even with a true result.
+    fn scrutiny_of_book(&self, command: &BookCommand) -> Option<Scrutiny> {
+        let within_limits = |market, offer: &Offer| {
+            offer.validate().ok()?;
+            let winners = i64::from(self.market(market)?.definition().winners);
+            Some(Scrutiny::Market(market, Minor((offer.singles_limit + offer.multiples_limit).0 * winners)))
+        };
+        match command {
+            BookCommand::SetOffer { market, offer } => within_limits(*market, offer.as_ref()?),
+            BookCommand::SetOdds { market, .. } => within_limits(*market, &self.offer(*market)?.offer?),
+            BookCommand::SetTerms(new) => {
+                let old = self.house_terms();
+                (new.bankroll > old.bankroll || new.max_return > old.max_return).then_some(Scrutiny::Always(Role::Risk))
+            }
+            BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => None,
+        }
+    }
+
+    /// False for a payment that is certain to be refused, so that it takes no approver's time. `solo` is what the actor
+    /// has paid alone.
+    fn is_large_payment(
+        &self,
+        now: Stamp,
+        account: AccountId,
+        direction: Direction,
+        amount: Minor,
+        solo: Minor,
+    ) -> bool {
         let Some(wallet) = self.wallets.get(account) else { return false };
         let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
             && match direction {
@@ -94,6 +191,7 @@ impl Cell {
                 Direction::Withdrawal => amount <= wallet.available() && self.check_holds(now, account, amount).is_ok(),
             };
         let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
+        let earlier = earlier.max(solo);
         is_possible && earlier + amount > self.admin.policy.payment_threshold
     }
 
@@ -106,11 +204,6 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         if !self.admin.approvals.has_room_for(actor, role) {
             return Err(Refusal::TooManyApprovals);
-        }
-        // Suspend the market, so that it takes no bets on a known result during the approval.
-        if let Some(market) = deed.market {
-            // A market that is inactive or closed refuses, and takes no bets anyway.
-            let _ = self.suspend(ctx, market);
         }
         let id = Arc::make_mut(&mut self.admin.approvals).next_id(self.head.id);
         let runs_unopposed = actor == Actor::Operator && deed.staff.is_some();
@@ -129,13 +222,18 @@ impl Cell {
             outcome: ActOutcome::Proposed,
             decider: None,
         };
+        // Suspend the market, so that it takes no bets on a known result during the approval.
+        if let Some(market) = approval.decided_market() {
+            // A market that is inactive or closed refuses, and takes no bets anyway.
+            let _ = self.suspend(ctx, market);
+        }
         self.store_approval(ctx.stamp, approval, String::new());
         Ok(Verdict::ApprovalRequired(id))
     }
 
     /// Keeps a market from reopening or becoming final while its result, correction or non-runner waits.
     pub(super) fn require_no_proposal(&self, market: MarketId) -> Result<(), Refusal> {
-        let waits = self.admin.approvals.pending().any(|approval| approval.deed.market == Some(market));
+        let waits = self.admin.approvals.pending().any(|approval| approval.decided_market() == Some(market));
         if waits { Err(Refusal::ApprovalPending) } else { Ok(()) }
     }
 
@@ -185,7 +283,7 @@ impl Cell {
                 self.remember_denial(&approval);
                 denial
             }
-            None => (&self.perform(ctx, approval.command.clone())).into(),
+            None => (&self.perform(ctx, approval.proposer, approval.command.clone())).into(),
         };
         self.store_approval(ctx.stamp, Approval { outcome, decider, ..approval }, reason);
     }
@@ -221,6 +319,7 @@ impl Cell {
             Command::Settle { market, result, .. } => content(&Call::Settle(*market, result)),
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
+            Command::SetDiscount { discount_bp, .. } => content(&accounts::Call::Discount(*discount_bp)),
             command => match new_payment(command) {
                 Some(call) => content(&accounts::Call::Pay(call.flow, call.amount)),
                 None => return,
@@ -238,4 +337,11 @@ impl Cell {
     pub fn pending_approvals(&self) -> u64 {
         self.admin.approvals.pending().len() as u64
     }
+}
+
+fn renames(market: &Market, update: &MarketUpdate) -> bool {
+    let old = market.definition();
+    let runners = old.runners.iter().map(|runner| (&runner.name, update.runner_names.get(&runner.id)));
+    let mut names = runners.chain([(&old.name, update.name.as_ref()), (&old.event_name, update.event_name.as_ref())]);
+    names.any(|(old, new)| new.is_some_and(|new| new != old))
 }

@@ -8,8 +8,9 @@ use super::Cell;
 use crate::domain::{
     command::Verdict,
     format,
+    listing::validation::TIME_MAX,
     oversight::{
-        admin::Actor,
+        admin::{ActOutcome, Actor, Deed},
         cases::{Case, CaseId, CaseStatus, Finding, Review, Subject},
     },
     records::Record,
@@ -27,12 +28,34 @@ impl Cell {
             Subject::Market(market) if self.market(market).is_none() => return Err(Refusal::UnknownMarket),
             Subject::Account(_) | Subject::Market(_) | Subject::Cluster => {}
         }
-        if let Some(case) = self.cases.repeated_by(&finding) {
+        let is_safeguarded = self.format >= format::OVERSIGHT_SAFEGUARDS;
+        let answers = |case: &&Case| !is_safeguarded || case.covers(actor, &finding);
+        if let Some(case) = self.cases.repeated_by(&finding).find(answers) {
             return Ok(Verdict::Case(Box::new(case.clone())));
         }
-        let case = Arc::make_mut(&mut self.cases).open(now, self.head.id, actor, finding)?;
+        let cases = Arc::make_mut(&mut self.cases);
+        let dropped = cases.make_room(now, is_safeguarded && finding.hold)?;
+        let holds = finding.hold && (is_safeguarded || cases.has_holds_left(now));
+        let case = cases.open(now, self.head.id, actor, finding, holds);
+        if let Some(dropped) = dropped {
+            self.keep_hold(now, &dropped);
+        }
         self.record_case(now, case.clone());
+        if is_safeguarded {
+            let (account, market) = (case.finding.subject.account(), case.finding.subject.market());
+            let deed = Deed { account, market, ..Deed::new("open_case") }.with(format!("case {}", case.id));
+            self.record_act(self.new_act(now, actor, String::new(), deed, ActOutcome::Done));
+        }
         Ok(Verdict::Case(Box::new(case)))
+    }
+
+    /// Moves the hold of a dropped case to its account, where it takes no more memory than the account does.
+    fn keep_hold(&mut self, now: Stamp, dropped: &Case) {
+        if let Some(account) = dropped.finding.subject.account().filter(|_| dropped.holds(now)) {
+            let lapses = dropped.hold_lapses.filter(|_| dropped.status() == CaseStatus::Open);
+            let held_until = &mut self.admin.restrictions(account).held_until;
+            *held_until = lapses.unwrap_or(TIME_MAX).max(*held_until);
+        }
     }
 
     pub(super) fn review_case(&mut self, now: Stamp, id: CaseId, review: Review) -> Result<(), Refusal> {

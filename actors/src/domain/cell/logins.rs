@@ -70,7 +70,9 @@ impl Cell {
 
     pub(super) fn hold_withdrawals(&mut self, now: Stamp, holder: Holder) {
         if let Holder::Account(account) = holder {
-            self.admin.restrictions(account).held_until = now.saturating_add(HOLD_MS);
+            // A dropped case may have left a longer hold.
+            let longer = if self.format >= format::OVERSIGHT_SAFEGUARDS { self.admin.held_until(account) } else { 0 };
+            self.admin.restrictions(account).held_until = now.saturating_add(HOLD_MS).max(longer);
         }
     }
 

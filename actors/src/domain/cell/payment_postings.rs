@@ -154,7 +154,7 @@ impl Cell {
             related: Vec::new(),
             hold: rule == Rule::Chargeback,
         };
-        // The money must move even if the cell has no room for another case.
+        // The money must move even if the cell has no room for a case without a hold.
         let _ = self.open_case(now, Actor::Operator, finding);
     }
 

@@ -22,6 +22,7 @@
 //! flags of the following parts u8                      format 11
 //! logins                                               if bit 0
 //! administration                                       if bit 1
+//!   staff's totals, requesters of withdrawals          format 12
 //! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4
@@ -125,7 +126,7 @@ impl Cell {
 
     fn optional_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let logins = (!self.logins.is_empty()).then(|| self.logins.chunks());
-        let admin = (!self.admin.is_empty()).then(|| self.admin.chunks());
+        let admin = (!self.admin.is_empty()).then(|| self.admin.chunks(self.format));
         let log = (self.ledger_log != LedgerLog::default()).then(|| bytes(&self.ledger_log));
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
@@ -253,7 +254,7 @@ impl Cell {
         let flags: u8 = if format >= format::LOGINS { take(rest, "flags")? } else { 0 };
         let logins = if flags & HAS_LOGINS > 0 { Logins::read(rest) } else { Ok(Logins::default()) };
         let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
-        let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest) } else { Ok(AdminState::default()) };
+        let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest, format) } else { Ok(AdminState::default()) };
         let admin = admin.map_err(|e| format!("the snapshot's administration is unreadable: {e}"))?;
         let ledger_log = if flags & HAS_LOG > 0 { take(rest, "ledger log")? } else { LedgerLog::default() };
         let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };

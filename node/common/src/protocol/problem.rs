@@ -19,6 +19,10 @@ use super::{
     json::{ErrorBody, ErrorDetail},
 };
 
+/// The message of a 403 for a member of staff who has no second factor.
+#[doc(hidden)]
+pub const NEEDS_FACTOR: &str = "Your roles need a second factor; add one with `stakehold ctl factors add`.";
+
 /// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {

@@ -44,6 +44,25 @@ function classes(audit) {
   });
 }
 
+/** @param {NonNullable<Audit["worst_case"]>} worst */
+function worstCase({ ticket_risk, debt, unrecoverable_winnings: winnings, total: sum }) {
+  /** @type {[name: string, meaning: string, amount: string][]} */
+  const rows = [
+    ["Ticket risk", "If every open ticket wins", total(ticket_risk)],
+    ["Debt", "If no account pays what it owes", total(debt)],
+    ["Unrecoverable winnings", "Paid by markets and tickets that are not final, and no longer in the wallets",
+      winnings == null ? "Not known" : total(winnings)],
+    ["Total", winnings == null ? "At least; a cell did not answer" : "If all of this happens", total(sum)],
+  ];
+  return card("The house's worst case", table({
+    label: "Worst case", rows, key: ([name]) => name, none: "",
+    columns: [
+      ["Loss", ([name, meaning]) => [h("b", "", name), h("small", "muted", meaning)]],
+      ["Amount", ([, , amount]) => amount, "num"],
+    ],
+  }));
+}
+
 /** @param {Audit} audit */
 function report(audit) {
   const balanced = isBalanced(audit);
@@ -58,6 +77,7 @@ function report(audit) {
       ["House income", total(audit.commission + audit.rounding), "The sum of the house's classes"],
       ["Debts", total(-audit.owed), audit.owed ? link("Find the accounts", "#/operator/accounts") : "No account owes"],
     ]),
+    audit.worst_case && worstCase(audit.worst_case),
     h("div", "main-and-side",
       card("Where the money is", classes(audit)),
       card("Ledgers", table({

@@ -66,6 +66,7 @@ interface Audit extends Record<LedgerClass, number> {
   cross: number;
   /** Its `stakes` are part of `margin`, and its `result` is part of `rounding`. */
   sportsbook?: SportsbookTotals | null;
+  worst_case?: Record<"ticket_risk" | "debt" | "total", number> & { unrecoverable_winnings: number | null };
   conserved: boolean;
   cells: number;
   ledgers: { cell: string; postings: number; hash: string }[];

@@ -12,8 +12,8 @@ import { resource } from "../ui/resource.js";
 
 const POLL_MS = 5000;
 const REST_S_MAX = 3600;
-const ALWAYS = "While it is on, corrections, resets, lifting a block or hold, and changes of staff or of this policy "
-  + "always wait.";
+const ALWAYS = "While it is on, corrections, resets, lifting a block or hold, exclusions by staff, and changes of "
+  + "staff or of this policy always wait.";
 
 /** @param {string} text */
 function parseRest(text) {
@@ -35,7 +35,8 @@ function openPolicy({ four_eyes, payment_threshold, market_threshold, rest_s }, 
       h("label", "row", isOn, "Require a second person"),
       h("p", "muted", `Turning it on needs two admins with a second factor. ${ALWAYS}`),
       field("Payment threshold", payments, "For an account's deposits in 24 hours, and for its withdrawals."),
-      field("Market threshold", markets, "A market with more matched needs approval for a result or a non-runner."),
+      field("Market threshold", markets,
+        "A market with more in stakes, liabilities and ticket risk needs approval for a result or a non-runner."),
       field("Winnings rest (seconds)", rest,
         "They cannot be withdrawn for this long, so that the fraud watcher can act first. 120 is advised."),
     ],

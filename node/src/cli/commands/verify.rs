@@ -18,7 +18,7 @@ use crate::{
         export::{AuditTotals, read_decimals},
         read_text,
         receipt::{self, Proven, RECEIPT_BYTES_MAX},
-        verify::{self, Verified},
+        verify::{self, Cut, Verified},
     },
 };
 
@@ -73,8 +73,8 @@ pub(crate) fn run(command: &VerifyCommand) -> Result<(), String> {
         }
         VerifyCommand::Export { dir, .. } => {
             read_decimals(dir).map_err(|error| error.0)?.show();
-            let verified = verify::verify(dir, &key, &witnesses).map_err(|error| error.to_string())?;
-            print(if trust.json { export_json(&verified) } else { export_text(&verified, &signers) })
+            let (verified, cut) = verify::verify_with_cut(dir, &key, &witnesses).map_err(|error| error.to_string())?;
+            print(if trust.json { export_json(&verified, cut) } else { export_text(&verified, cut, &signers) })
         }
     }
 }
@@ -127,7 +127,7 @@ pub(super) fn checkpoint_json(checkpoint: &Checkpoint) -> serde_json::Value {
     json!({"origin": checkpoint.origin.to_string(), "size": checkpoint.size, "root": checkpoint.root.to_string()})
 }
 
-fn export_text(Verified { checkpoints, totals, balances }: &Verified, signers: &str) -> String {
+fn export_text(Verified { checkpoints, totals, balances }: &Verified, cut: Cut, signers: &str) -> String {
     let money = |minor: i128| Decimals::shown().format(minor);
     let leaves: u64 = checkpoints.iter().map(|checkpoint| checkpoint.size).sum();
     let reopened = checkpoints.iter().map(|checkpoint| &checkpoint.origin).filter(|origin| origin.epoch > 0);
@@ -137,21 +137,31 @@ fn export_text(Verified { checkpoints, totals, balances }: &Verified, signers: &
     let lines = lines.chain([("in flight".into(), totals.in_flight)]);
     format!(
         "The export is valid: {leaves} leaves in {} cells, signed by {signers}. Their postings give the audit's \
-         totals.\n{reopened}{}",
+         totals.\nThe balances are those at the audit's cut of {}. Later leaves, not replayed: {}.\n{reopened}{}",
         checkpoints.len(),
+        show::time(cut.at),
+        cut.later_leaves,
         String::from_iter(lines.map(|(name, balance)| format!("\n{name:<40} {:>20}", money(balance))))
     )
 }
 
-fn export_json(Verified { checkpoints, totals, balances }: &Verified) -> String {
+fn export_json(Verified { checkpoints, totals, balances }: &Verified, cut: Cut) -> String {
     // `json!` cannot hold every `i128`.
     #[derive(serde::Serialize)]
     struct Summary {
         checkpoints: Vec<serde_json::Value>,
+        cut_at: u64,
+        later_leaves: u64,
         totals: AuditTotals,
         balances: std::collections::BTreeMap<String, i128>,
     }
     let balances = balances.iter().map(|(account, balance)| (AccountName(*account).to_string(), *balance)).collect();
-    let summary = Summary { checkpoints: checkpoints.iter().map(checkpoint_json).collect(), totals: *totals, balances };
+    let summary = Summary {
+        checkpoints: checkpoints.iter().map(checkpoint_json).collect(),
+        cut_at: cut.at,
+        later_leaves: cut.later_leaves,
+        totals: *totals,
+        balances,
+    };
     serde_json::to_string(&summary).expect("plain data")
 }

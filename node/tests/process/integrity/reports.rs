@@ -4,7 +4,12 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
-use crate::support::{PROGRAM, client::Caller, eventually, exchange::Exchange};
+use crate::support::{
+    PROGRAM,
+    client::Caller,
+    eventually,
+    exchange::{Exchange, order},
+};
 
 fn run(caller: &Caller, args: &[&str]) -> Output {
     let mut command = Command::new(PROGRAM);
@@ -105,4 +110,38 @@ async fn totals_equal_the_audit_and_text_stays_text() {
     assert!(report(&auditor, &["wagers", "--from", "2999-01-01"]).contains("no activity"));
     let refused = run(&exchange.customer(9, 1).await, &["wagers"]);
     assert!(!refused.status.success() && refused.stdout.is_empty());
+}
+
+#[tokio::test]
+async fn results_count_the_starting_price_and_an_export_names_its_cut() {
+    let exchange = Exchange::start(1, &[]).await;
+    let (operator, dir) = (&exchange.operator, tempfile::tempdir().unwrap());
+    let [early, late] = ["early", "late"].map(|name| dir.path().join(name).to_str().unwrap().to_owned());
+    eventually("the log", async || operator.ctl(&["log", "export", &early]).status.success()).await;
+    let runners = json!([{"id": 1, "name": "A"}, {"id": 2, "name": "B"}]);
+    let market = json!({"event": 1, "name": "Race", "runners": runners, "flags": {"starting_price": true}});
+    let path = format!("/v1/markets/{}", operator.post("/v1/markets", market).await["market"]);
+    operator.post(&format!("{path}/open"), json!({})).await;
+    for (account, side, field, amount) in [(1, "BACK", "size", 10_000), (2, "LAY", "liability", 40_000)] {
+        let orders = json!([{"runner": 1, "side": side, "type": "MARKET_ON_CLOSE", field: amount}, order(side, 300)]);
+        exchange.customer(account, 50_000).await.post(&format!("{path}/orders/batch"), json!({"orders": orders})).await;
+    }
+    operator.post(&format!("{path}/reconcile"), json!({})).await;
+    operator.post(&format!("{path}/settle"), json!({"winners": [1]})).await;
+    assert_eq!(total(&report(operator, &["results"]), "matched"), 10_300);
+
+    operator.ctl_text(&["log", "export", &late]);
+    let key = operator.ctl_text(&["log", "key"]);
+    let verify = |dir: &str| {
+        let output =
+            Command::new(PROGRAM).args(["verify", "export", dir, "--key", key.trim(), "--json"]).output().unwrap();
+        let verified: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let sizes = verified["checkpoints"].as_array().unwrap().iter().map(|tree| tree["size"].as_u64().unwrap());
+        (verified["cut_at"].as_u64().unwrap(), sizes.sum::<u64>() - verified["later_leaves"].as_u64().unwrap())
+    };
+    // Each is the cut's time, and the number of leaves that were replayed.
+    let (first, second) = (verify(&early), verify(&late));
+    assert!(first.0 < second.0 && first.1 < second.1, "{first:?}, {second:?}");
+    std::fs::copy(format!("{early}/export.json"), format!("{late}/export.json")).unwrap();
+    assert_eq!(verify(&late), first);
 }

@@ -141,6 +141,9 @@ async fn staff_join_through_ctl() {
         operator.ctl_text(&["login", "--reset-code", added["code"].as_str().unwrap(), "--password-file", &file]);
     let trader = operator.with_token(&token.trim().into());
     assert!(trader.ctl_text(&["whoami"]).contains("none until you add a second factor"));
+    let (status, refused) = trader.send("GET", "/v1/markets", &json!({})).await;
+    assert!(status == 403 && refused["error"]["message"].as_str().unwrap().contains("second factor"), "{refused}");
+    assert!(String::from_utf8_lossy(&trader.ctl(&["markets", "list"]).stderr).contains("second factor"));
     let seed = trader.ctl_json(&["factors", "add"])["secret"].as_str().unwrap().to_owned();
     assert!(trader.ctl_text(&["factors", "confirm", &totp(&seed, 0)]).contains("Recovery codes"));
     assert!(!trader.ctl(&["factors", "remove", "1"]).status.success());

@@ -6,3 +6,4 @@ mod house;
 mod odds;
 mod refusals;
 mod settlement;
+mod worst_case;

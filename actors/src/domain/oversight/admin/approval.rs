@@ -10,7 +10,7 @@ use crate::domain::{
     command::Command,
     listing::validation::{self, InvalidField},
     oversight::login::UserName,
-    types::Minor,
+    types::{MarketId, Minor},
 };
 
 /// How long a proposal can be approved.
@@ -28,9 +28,11 @@ const REST_S_MAX: u32 = 3_600;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
     pub four_eyes: bool,
-    /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
+    /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals. The same
+    /// holds for those that one member of staff makes in a cell.
     pub payment_threshold: Minor,
-    /// A market with more matched than this needs approval for a result or a non-runner.
+    /// A market with more at stake than this needs approval for a result or a non-runner. For a member of staff, the
+    /// cell's markets of 24 hours add up.
     pub market_threshold: Minor,
     /// Seconds for which winnings cannot be withdrawn, so that a payout cannot outrun the fraud watcher.
     pub rest_s: u32,
@@ -92,6 +94,11 @@ pub struct Approval {
 impl Approval {
     pub fn is_pending(&self) -> bool {
         self.outcome == ActOutcome::Proposed
+    }
+
+    /// The market whose result, correction or non-runner this is.
+    pub(in crate::domain) fn decided_market(&self) -> Option<MarketId> {
+        self.deed.market.filter(|_| !matches!(self.command, Command::Sportsbook(_)))
     }
 
     /// The user name that the command would create or reset. Its deed has no names.

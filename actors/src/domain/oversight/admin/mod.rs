@@ -14,6 +14,7 @@ mod act;
 mod approval;
 mod deed;
 mod restrictions;
+mod solo;
 mod staff;
 mod state;
 
@@ -27,12 +28,17 @@ pub use self::{
     restrictions::{HOLD_MS, Standing},
     staff::{Actor, Role, Roles, STAFF_MAX, Staff, StaffId},
 };
-pub(in crate::domain) use self::{restrictions::Direction, state::AdminState};
+pub(in crate::domain) use self::{restrictions::Direction, solo::Movement, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
     login::{Digest, Holder, UserName},
 };
-use crate::domain::{command::Command, types::AccountId};
+use crate::domain::{
+    command::Command,
+    containers::paging::Paged,
+    sportsbook::TicketId,
+    types::{AccountId, MarketId, Minor},
+};
 
 /// The cell that holds the staff and the policy.
 pub const HOME: CellId = CellId(0);
@@ -182,6 +188,20 @@ pub enum AdminQuery {
     Cases(CaseQuery),
     /// Returns [`AdminOutcome::Cases`], which is empty for an unknown case.
     Case(CaseId),
+    /// A page of the payouts that a correction could take back. An account can have several.
+    #[doc(hidden)]
+    Payouts(Option<PayoutKey>),
+    /// The available balances of these accounts, which are the cell's own.
+    #[doc(hidden)]
+    Available(Vec<AccountId>),
+}
+
+/// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
+pub enum PayoutKey {
+    Market(MarketId, u32),
+    Ticket(TicketId),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -195,6 +215,10 @@ pub enum AdminOutcome {
     Acts(Vec<Act>),
     /// Newest first.
     Cases(Vec<Case>),
+    #[doc(hidden)]
+    Payouts(Paged<(AccountId, Minor), PayoutKey>),
+    #[doc(hidden)]
+    Available(Vec<Minor>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

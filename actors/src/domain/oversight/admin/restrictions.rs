@@ -5,7 +5,7 @@ use stakehold_raft::machine::Stamp;
 
 use crate::domain::types::{Minor, Refusal};
 
-const HOUR_MS: u64 = 3_600_000;
+pub(super) const HOUR_MS: u64 = 3_600_000;
 /// How long withdrawals are held after a reset, or a login with a recovery code.
 pub const HOLD_MS: u64 = 24 * HOUR_MS;
 
@@ -101,6 +101,6 @@ impl Restrictions {
     }
 }
 
-fn is_recent(hour: u64, now: Stamp) -> bool {
+pub(super) fn is_recent(hour: u64, now: Stamp) -> bool {
     hour + 24 >= now / HOUR_MS
 }

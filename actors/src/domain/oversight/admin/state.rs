@@ -4,9 +4,14 @@ use std::{collections::BTreeMap, iter, sync::Arc};
 
 use stakehold_raft::{machine::Stamp, plain};
 
-use super::{Direction, Policy, Staff, StaffId, Standing, act::Acts, approval::Approvals, restrictions::Restrictions};
+use super::{
+    Actor, Direction, Policy, Staff, StaffId, Standing, act::Acts, approval::Approvals, restrictions::Restrictions,
+    solo::SoloTotals,
+};
 use crate::domain::{
     containers::buckets::Buckets,
+    format::OVERSIGHT_SAFEGUARDS,
+    money::payments::PaymentNumber,
     types::{AccountId, Refusal},
 };
 
@@ -18,6 +23,10 @@ pub(in crate::domain) struct AdminState {
     pub approvals: Arc<Approvals>,
     pub acts: Arc<Acts>,
     pub accounts: Buckets<AccountId, Restrictions>,
+    /// This and the next are empty before [`OVERSIGHT_SAFEGUARDS`].
+    pub solo: Arc<SoloTotals>,
+    /// Who requested each unfinished withdrawal, unless the customer did.
+    pub requesters: Arc<BTreeMap<PaymentNumber, Actor>>,
 }
 
 impl AdminState {
@@ -40,20 +49,28 @@ impl AdminState {
         self.accounts.get_mut(&account).expect("inserted above")
     }
 
-    /// Staff come only with acts.
+    /// Staff, their totals and requesters come only with acts.
     pub fn is_empty(&self) -> bool {
         self.acts.count() + self.approvals.count() + self.accounts.count() == 0 && self.policy == Policy::default()
     }
 
-    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+    pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
         let small = (&self.policy, &*self.staff, &*self.approvals, &*self.acts);
-        iter::once_with(move || plain::write(&small, Vec::new())).chain(self.accounts.chunks())
+        let safeguards = (format >= OVERSIGHT_SAFEGUARDS).then_some((&*self.solo, &*self.requesters));
+        iter::once_with(move || plain::write(&small, Vec::new()))
+            .chain(self.accounts.chunks())
+            .chain(safeguards.into_iter().map(|parts| plain::write(&parts, Vec::new())))
     }
 
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
         let ((policy, staff, approvals, acts), rest) = postcard::take_from_bytes(bytes)?;
         *bytes = rest;
         let (staff, approvals, acts) = (Arc::new(staff), Arc::new(approvals), Arc::new(acts));
-        Ok(Self { policy, staff, approvals, acts, accounts: Buckets::read(bytes)? })
+        let accounts = Buckets::read(bytes)?;
+        let (mut solo, mut requesters) = Default::default();
+        if format >= OVERSIGHT_SAFEGUARDS {
+            ((solo, requesters), *bytes) = postcard::take_from_bytes(bytes)?;
+        }
+        Ok(Self { policy, staff, approvals, acts, accounts, solo: Arc::new(solo), requesters: Arc::new(requesters) })
     }
 }

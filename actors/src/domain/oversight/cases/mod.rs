@@ -1,8 +1,8 @@
 //! Cases of suspected fraud, and their holds on withdrawals.
 //!
 //! A watcher outside the cluster reports a [`Finding`]. Its subject's cell opens one [`Case`] per rule, subject and
-//! day, so a repeat or a second watcher changes nothing. Detectors err, so a hold stops only withdrawals, lapses unless
-//! staff confirm it, and is rationed.
+//! day, so a repeat or a second watcher changes nothing. Detectors err, so a hold stops only withdrawals, and lapses
+//! unless staff confirm it. A finding that asks for a hold always gets one, whatever cases others have filed.
 
 mod state;
 
@@ -182,7 +182,7 @@ pub struct Case {
     pub finding: Finding,
     pub opened: Stamp,
     pub opened_by: Actor,
-    /// When the unconfirmed hold lapses. `None` if the finding asked for none, or the hour's holds were used up.
+    /// When the unconfirmed hold lapses. `None` if the case got none.
     pub hold_lapses: Option<Stamp>,
     /// The latest review, and its time.
     pub review: Option<(Review, Stamp)>,
@@ -219,6 +219,13 @@ impl Case {
             CaseStatus::Confirmed => self.finding.hold,
             CaseStatus::Dismissed => false,
         }
+    }
+
+    /// Whether the case can stand for a finding that repeats its rule, subject and day. It cannot if it lacks the hold
+    /// that the finding asks for, or if someone else filed it before the event.
+    pub(in crate::domain) fn covers(&self, actor: Actor, finding: &Finding) -> bool {
+        let is_filed_ahead = actor != self.opened_by && self.opened < finding.at && self.finding.at != finding.at;
+        !is_filed_ahead && (self.hold_lapses.is_some() || !finding.hold)
     }
 
     /// Orders the cases of all cells.

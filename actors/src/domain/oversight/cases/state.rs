@@ -1,6 +1,6 @@
 //! A cell's cases.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
@@ -13,7 +13,7 @@ use crate::domain::{
 
 /// Cases that a cell keeps outside its journal.
 pub const CASES_KEPT: usize = 5_000;
-/// New holds per cell in any 60 minutes.
+/// New holds per cell in any 60 minutes, in format 11. Later formats do not ration holds.
 pub const HOLDS_PER_HOUR_MAX: usize = 100;
 /// A watcher without its state rereads seven days. It must find the cases again, or it would reopen dismissed ones.
 const KEEP_MS: u64 = 8 * DAY_MS;
@@ -40,25 +40,52 @@ impl Cases {
         self.all.get(&id)
     }
 
-    pub fn repeated_by(&self, finding: &Finding) -> Option<&Case> {
-        self.all().rev().find(|case| finding.repeats(&case.finding))
+    /// Newest first.
+    pub fn repeated_by(&self, finding: &Finding) -> impl Iterator<Item = &Case> {
+        self.all().rev().filter(|case| finding.repeats(&case.finding))
     }
 
-    pub fn open(&mut self, now: Stamp, cell: CellId, opened_by: Actor, finding: Finding) -> Result<Case, Refusal> {
-        if self.all.len() >= CASES_KEPT {
-            let expendable = self.all().filter(|case| now >= case.opened.saturating_add(KEEP_MS) && !case.holds(now));
-            let evicted = expendable.min_by_key(|case| case.status() == CaseStatus::Open);
-            let id = evicted.ok_or(Refusal::TooManyCases)?.id;
-            self.all.remove(&id);
+    /// Drops and returns a case if the table is full. Only an urgent finding displaces one that is recent or holds.
+    pub fn make_room(&mut self, now: Stamp, is_urgent: bool) -> Result<Option<Case>, Refusal> {
+        if self.all.len() < CASES_KEPT {
+            return Ok(None);
         }
+        let expendable = self.all().filter(|case| now >= case.opened.saturating_add(KEEP_MS) && !case.holds(now));
+        let expendable = expendable.min_by_key(|case| case.status() == CaseStatus::Open);
+        let dropped = expendable.or_else(|| is_urgent.then(|| self.least_needed(now)).flatten());
+        let id = dropped.ok_or(Refusal::TooManyCases)?.id;
+        Ok(self.all.remove(&id))
+    }
+
+    /// A case of whoever has filed the most, so that a flood displaces only itself. A dismissed hold goes last, because
+    /// a repeat of its finding would bring it back.
+    fn least_needed(&self, now: Stamp) -> Option<&Case> {
+        let mut filed: BTreeMap<Actor, usize> = BTreeMap::new();
+        self.all().for_each(|case| *filed.entry(case.opened_by).or_default() += 1);
+        self.all().min_by_key(|case| {
+            let is_dismissed_hold = case.status() == CaseStatus::Dismissed && case.hold_lapses.is_some();
+            (
+                Reverse(filed[&case.opened_by]),
+                is_dismissed_hold,
+                case.holds(now),
+                case.status() == CaseStatus::Confirmed,
+            )
+        })
+    }
+
+    pub fn has_holds_left(&self, now: Stamp) -> bool {
         let last_hour = self.all().rev().take_while(|case| now < case.opened.saturating_add(HOUR_MS));
-        let may_hold = last_hour.filter(|case| case.hold_lapses.is_some()).count() < HOLDS_PER_HOUR_MAX;
-        let hold_lapses = (finding.hold && may_hold).then(|| now.saturating_add(HOLD_MS));
+        last_hour.filter(|case| case.hold_lapses.is_some()).count() < HOLDS_PER_HOUR_MAX
+    }
+
+    /// Call [`Self::make_room`] first.
+    pub fn open(&mut self, now: Stamp, cell: CellId, opened_by: Actor, finding: Finding, holds: bool) -> Case {
+        let hold_lapses = holds.then(|| now.saturating_add(HOLD_MS));
         self.count += 1;
         let id = CaseId(self.count * CaseId::STRIDE + u64::from(cell.0));
         let case = Case { id, finding, opened: now, opened_by, hold_lapses, review: None };
         self.all.insert(id, case.clone());
-        Ok(case)
+        case
     }
 
     pub fn review(&mut self, now: Stamp, id: CaseId, review: Review) -> Result<Case, Refusal> {

@@ -188,7 +188,27 @@ mirror! {
         cross: Option<i128>,
         /// The sportsbook at the cut. Its `stakes` are part of `margin`, and its `result` is part of `rounding`.
         sportsbook: Option<super::sportsbook::SportsbookTotals>,
+        worst_case: Option<WorstCase>,
     }
+}
+
+/// What the house could lose although the ledgers balance, in minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[doc(hidden)]
+pub struct WorstCase {
+    /// The returns less the stakes, if every open ticket wins.
+    #[schema(value_type = i64)]
+    pub ticket_risk: i128,
+    /// What accounts owe.
+    #[schema(value_type = i64)]
+    pub debt: i128,
+    /// What corrections could collect for markets and tickets that are not final, beyond the accounts' available
+    /// balances. It is read just after the cut. Null if a cell did not answer in time.
+    #[schema(value_type = Option<i64>)]
+    pub unrecoverable_winnings: Option<i128>,
+    /// The sum of the known parts.
+    #[schema(value_type = i64)]
+    pub total: i128,
 }
 
 /// The audit's warning if accounts are in debt; `amount` is the debt in the reader's units.

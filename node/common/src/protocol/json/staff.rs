@@ -62,7 +62,7 @@ mirror! {
         /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
         #[schema(value_type = i64, minimum = 0)]
         payment_threshold: Minor,
-        /// A market with more matched than this needs approval for a result or a non-runner.
+        /// A market whose stakes, liabilities and ticket risk exceed this needs approval for a result or a non-runner.
         #[schema(value_type = i64, minimum = 0)]
         market_threshold: Minor,
         /// Seconds for which winnings cannot be withdrawn.

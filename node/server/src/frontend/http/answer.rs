@@ -16,7 +16,10 @@ use hyper::{
 };
 use stakehold_actors::{
     api::{self, Principal},
-    domain::types::{AccountId, Reference},
+    domain::{
+        login::Holder,
+        types::{AccountId, Reference},
+    },
 };
 use tokio_util::sync::CancellationToken;
 
@@ -37,11 +40,11 @@ use super::{
     upload::{RequestBody, Upload, discard},
 };
 use crate::{
-    frontend::service::{Api, RequestContext},
+    frontend::service::{Api, RequestContext, login::tokens},
     protocol::{
         json::{self, acts::REASON},
         payments::signature,
-        problem::Problem,
+        problem::{NEEDS_FACTOR, Problem},
     },
 };
 
@@ -92,7 +95,10 @@ impl Api {
         let reads = matches!(head.method, Method::GET | Method::HEAD);
         let mut response = match result.and_then(|(who, reply)| self.unread.watch(reply, who, reads, &end)) {
             Ok(reply) => finish(reply, &identity),
-            Err(problem) => {
+            Err(mut problem) => {
+                if problem.code == "FORBIDDEN" && Box::pin(self.lacks_factor(&head.headers, peer, identity.id)).await {
+                    problem.message = NEEDS_FACTOR.into();
+                }
                 tracing::debug!(request_id = %identity.logged(), code = %problem.code, "refused");
                 if !body.is_end_stream() {
                     tokio::spawn(discard(body));
@@ -107,6 +113,16 @@ impl Api {
         let took = Duration::from_nanos(self.clock.monotonic_ns().saturating_sub(started));
         self.metrics.answered(at, response.status().as_u16(), took);
         if head.method == Method::HEAD { without_body(response) } else { response }
+    }
+
+    /// Whether the request comes from a member of staff who has no second factor.
+    async fn lacks_factor(&self, headers: &HeaderMap, peer: IpAddr, request_id: u64) -> bool {
+        let is_staff = |token: &&str| matches!(tokens::claimed(token), Some(Holder::Staff(_)));
+        let Some(token) = bearer(headers).ok().filter(is_staff) else { return false };
+        match RequestContext::authenticate(self, token, self.client_address(peer, headers), request_id).await {
+            Ok(mut context) => context.login().await.is_ok_and(|login| login.factors.is_empty()),
+            Err(_) => false,
+        }
     }
 
     /// Serves the route at index `at`. Also returns the principal, whose budget the response is charged to.

@@ -1,4 +1,4 @@
-//! Handlers for the cluster's status and for the node control of `stakehold dev`.
+//! Handlers for the cluster's status and audit, and for the node control of `stakehold dev`.
 
 use futures::future::join_all;
 use hyper::StatusCode;
@@ -10,7 +10,10 @@ use crate::{
     frontend::service::{Api, RequestContext, dev::NodeCommand},
     protocol::{
         cell_name,
-        json::{Empty, cluster::Status},
+        json::{
+            Empty,
+            cluster::{Audit, Status, WorstCase},
+        },
         problem::Problem,
     },
 };
@@ -46,6 +49,24 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
     }))
     .await;
     Ok(Reply::json(200, &status))
+}
+
+/// The audit, with the house's worst case.
+pub(super) async fn audit(api: &Api, context: &mut RequestContext<'_>) -> Result<Reply, Problem> {
+    let (view, details) = match context.call(Request::Audit).await? {
+        (Response::Audit(view), details) => (*view, details),
+        (other, _) => return Err(call::unexpected(&other)),
+    };
+    let (ticket_risk, debt) = (details.sportsbook.risk, -view.owed);
+    let unrecoverable_winnings = api.unrecoverable_winnings().await;
+    let total = ticket_risk + debt + unrecoverable_winnings.unwrap_or(0);
+    let audit = Audit {
+        cross: Some(details.cross),
+        sportsbook: Some(details.sportsbook.into()),
+        worst_case: Some(WorstCase { ticket_risk, debt, unrecoverable_winnings, total }),
+        ..view.into()
+    };
+    Ok(Reply::json(200, &audit))
 }
 
 pub(super) async fn control(api: &Api, input: &Input<'_>, command: NodeCommand) -> Result<Reply, Problem> {

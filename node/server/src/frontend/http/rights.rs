@@ -49,6 +49,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::MarketOrder
         | Special::ClearedOrders
         | Special::Status
+        | Special::Audit
         | Special::Feed
         | Special::Events
         | Special::Stream

@@ -119,6 +119,7 @@ impl Api {
                 _ => Err(Problem::invalid(format!("`seconds` is from 1 to {SECONDS_MAX}."))),
             },
             Special::Status => cluster::status(self, authenticated(context)?).await,
+            Special::Audit => Box::pin(cluster::audit(self, authenticated(context)?)).await,
             Special::Members(route) => Box::pin(members::serve(self, route, &input)).await,
             Special::DevNodes => cluster::control(self, &input, NodeCommand::List).await,
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
@@ -151,8 +152,10 @@ impl Api {
                 let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
                 let format = accept::metrics_format(accept.unwrap_or_default());
                 let now = self.clock.monotonic_ns();
-                let text =
-                    self.inspect(move |api| api.metrics.render(format, now, api.in_flight.now(), api.feeds.followed()));
+                let text = self.inspect(move |api| {
+                    api.renew_worst_case();
+                    api.metrics.render(format, now, api.in_flight.now(), api.feeds.followed())
+                });
                 Ok(Reply::shared(format.media_type(), text.await))
             }
             Special::OpenApi => Ok(Reply::shared("application/json", openapi::JSON.clone())),

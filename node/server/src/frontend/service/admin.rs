@@ -5,7 +5,7 @@ use std::{cmp::Reverse, sync::atomic::Ordering::Relaxed, time::Duration};
 
 use futures::future::join_all;
 use stakehold_actors::{
-    api::{ApiError, Principal},
+    api::{ApiError, Principal, Request},
     domain::{
         admin::{
             Act, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, ApprovalId, Decision,
@@ -14,6 +14,7 @@ use stakehold_actors::{
         login::{Asker, Digest, Holder, UserName},
         types::Refusal,
     },
+    shell::permitted,
 };
 use stakehold_raft::CellId;
 
@@ -162,12 +163,24 @@ impl RequestContext<'_> {
             Principal::Operator if !approves => Roles::NONE,
             Principal::Operator | Principal::Account(_) => return Err(ApiError::Forbidden.into()),
         };
+        if approves {
+            self.caller().require_fresh(self.api)?;
+        }
         self.confirm_token().await?;
         let decision =
             Decision { approval, actor: self.principal().actor(), roles, approves, reason: self.reason.clone() };
         match self.api.backend.admin(AdminRequest::Decide(Box::new(decision))).await? {
             AdminOutcome::Decided(approval) => Ok(*approval),
             _ => Err(ApiError::Unknown.into()),
+        }
+    }
+
+    /// Under four eyes, approving a withdrawal needs a fresh login, as approving a proposal does.
+    pub(super) async fn require_fresh_approver(&self, request: &Request) -> Result<(), CallError> {
+        permitted(self.principal(), request)?;
+        match self.caller().require_fresh(self.api) {
+            Err(stale) if self.policy().await?.four_eyes => Err(stale.into()),
+            _ => Ok(()),
         }
     }
 

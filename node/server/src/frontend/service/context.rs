@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use stakehold_actors::{
-    api::{AccountView, ApiError, Details, Kind, Principal, Request, Response},
+    api::{AccountView, ApiError, Details, Kind, Principal, Request, Response, payments::PaymentRequest},
     domain::{
         admin::{Deed, Roles, validate_reason},
         catalogue::MarketRow,
@@ -232,6 +232,9 @@ impl<'a> RequestContext<'a> {
         }
         if !is_harmless(request) {
             self.confirm_token().await?;
+        }
+        if matches!(request, Request::Payment(PaymentRequest::Review { approves: true, .. })) {
+            Box::pin(self.require_fresh_approver(request)).await?;
         }
         if let (true, Credential::Leased(proof)) = (std::mem::take(&mut self.is_resumed), self.caller.credential) {
             // The connection may have been idle for longer than a lease.

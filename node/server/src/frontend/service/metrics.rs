@@ -14,6 +14,7 @@ mod payments;
 mod sportsbook;
 pub(super) mod streams;
 mod threads;
+mod worst_case;
 
 use std::{
     collections::BTreeMap,
@@ -82,6 +83,7 @@ struct Counts {
     ledger_log: ledger_log::LogMetrics,
     payments: payments::PaymentMetrics,
     members: members::MemberMetrics,
+    worst_case: worst_case::WorstCaseMetrics,
     threads: OnceLock<Threads>,
     otlp: OnceLock<Arc<otlp::OtlpCounts>>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
@@ -125,6 +127,7 @@ impl Metrics {
             ledger_log: ledger_log::LogMetrics::default(),
             payments: payments::PaymentMetrics::default(),
             members: members::MemberMetrics::default(),
+            worst_case: worst_case::WorstCaseMetrics::default(),
             threads: OnceLock::new(),
             otlp: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
@@ -163,6 +166,10 @@ impl Metrics {
 
     pub(super) fn logins(&self) -> &logins::LoginMetrics {
         &self.counts.logins
+    }
+
+    pub(super) fn worst_case(&self) -> &worst_case::WorstCaseMetrics {
+        &self.counts.worst_case
     }
 
     pub(super) fn cash_outs(&self) -> &cash_outs::CashOutMetrics {
@@ -285,6 +292,7 @@ impl Collector for Counts {
         self.backup.encode(&mut to)?;
         self.ledger_log.encode(&mut to)?;
         self.payments.encode(&mut to)?;
+        self.worst_case.encode(&mut to)?;
         self.otlp.get().map_or(Ok(()), |otlp| otlp.encode(&mut to))?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;

@@ -22,6 +22,7 @@
 //! - [`forecast`], [`backup`], [`founding`]: access to the traffic forecast, the backup and `stakehold found`.
 //! - [`ledger_log`]: access to checkpoints, tiles and receipts.
 //! - [`payments`]: access to webhooks and reconciliation.
+//! - [`worst_case`]: the winnings that corrections could not get back.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
@@ -53,6 +54,7 @@ pub mod request_id;
 mod ticket;
 pub mod unread;
 pub(super) mod upload;
+mod worst_case;
 
 pub use stakehold_common::auth;
 

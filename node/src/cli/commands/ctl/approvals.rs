@@ -31,7 +31,7 @@ pub enum PolicyCommand {
         /// What an account may deposit in 24 hours without approval, and what it may withdraw.
         #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
         payment_threshold: Option<Minor>,
-        /// The matched amount above which a market's result or non-runner needs approval.
+        /// The stakes, liabilities and ticket risk above which a market's result or non-runner needs approval.
         #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
         market_threshold: Option<Minor>,
         /// Seconds for which winnings cannot be withdrawn, up to 3600.

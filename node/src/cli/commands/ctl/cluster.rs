@@ -2,13 +2,16 @@
 
 use clap::Subcommand;
 use comfy_table::{Cell, Color};
-use stakehold_actors::api::{ApiError, AuditView, Details, LedgerView, Request, Response};
+use stakehold_actors::{
+    api::{ApiError, LedgerView},
+    domain::sportsbook::HouseTotals,
+};
 use stakehold_raft::topology::{NodeRole, NodeState};
 
 use super::{
     Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, backup, dev_nodes, encryption, local_status,
     nodes::placement::{MovesArgs, SetArgs},
-    show, unexpected,
+    show,
 };
 use crate::{
     client::{
@@ -17,7 +20,7 @@ use crate::{
     },
     protocol::json::{
         accounts::OperatorToken,
-        cluster::{Cell as CellStatus, Outbox, Status, debt_warning},
+        cluster::{Audit, Cell as CellStatus, Outbox, Status, WorstCase, debt_warning},
     },
 };
 
@@ -66,6 +69,7 @@ pub enum ClusterCommand {
 #[derive(Debug, Subcommand)]
 pub enum LedgerCommand {
     /// Sum all ledger accounts at a consistent cut, without pausing bets. Fails unless the sum is zero.
+    /// Also shows the house's worst case.
     Audit,
 }
 
@@ -119,13 +123,9 @@ async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
 }
 
 pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -> Result<Output, ClientError> {
-    match session.call_detailed(Request::Audit).await? {
-        (Response::Audit(audit), details) => {
-            let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
-            Ok(Output { failed, ..Output::detailed(audit_text(&audit, &details), Response::Audit(audit), details) })
-        }
-        (other, _) => Err(unexpected(&other)),
-    }
+    let audit: Audit = session.client.get("/v1/audit").await?;
+    let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
+    Ok(Output { failed, ..Output::with_body(audit_text(&audit), &audit) })
 }
 
 fn cluster(status: &Status) -> String {
@@ -202,7 +202,9 @@ fn outbox(messages: &[Outbox]) -> Vec<String> {
     vec![format!("{all} to {} cells", waiting.len())]
 }
 
-fn audit_text(audit: &AuditView, &Details { cross, sportsbook, .. }: &Details) -> String {
+fn audit_text(audit: &Audit) -> String {
+    let (cross, sportsbook) =
+        (audit.cross.unwrap_or(0), audit.sportsbook.clone().map(HouseTotals::from).unwrap_or_default());
     let lines = [
         ("Available in wallets", audit.available),
         ("Margin in markets", audit.margin - sportsbook.stakes),
@@ -230,11 +232,23 @@ fn audit_text(audit: &AuditView, &Details { cross, sportsbook, .. }: &Details) -
     let problems: String = audit.problems.iter().map(|problem| format!("- {problem}\n")).collect();
     let warning = debt_warning(audit.owed, &units(audit.owed.abs())).map(|text| format!("\nWarning: {text}"));
     format!(
-        "{table}\n{ledgers}\n\nSum of all accounts of {} cells: {}\n{problems}{verdict}{}",
+        "{table}\n{ledgers}\n\nSum of all accounts of {} cells: {}\n{problems}{verdict}{}{}",
         audit.cells,
         units(audit.sum),
-        warning.unwrap_or_default()
+        warning.unwrap_or_default(),
+        audit.worst_case.map(worst_case_text).unwrap_or_default()
     )
+}
+
+fn worst_case_text(WorstCase { ticket_risk, debt, unrecoverable_winnings, total }: WorstCase) -> String {
+    let winnings = unrecoverable_winnings.map_or("not known".into(), units);
+    let mut table = show::table(&["The house's worst case", "Loss"], &["Loss"]);
+    table.add_row(["Risk of open tickets".to_owned(), units(ticket_risk)]);
+    table.add_row(["Debt".to_owned(), units(debt)]);
+    table.add_row(["Winnings that a correction could not get back".to_owned(), winnings]);
+    let name = if unrecoverable_winnings.is_some() { "Total" } else { "Total, at least" };
+    table.add_row([name.to_owned(), units(total)]);
+    format!("\n\n{table}")
 }
 
 /// Formats minor units as `12.34`.

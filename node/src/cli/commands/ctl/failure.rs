@@ -3,14 +3,18 @@
 
 use serde::Serialize;
 use stakehold_actors::{
-    api::{ApiError, Request, Response},
+    api::{ApiError, Principal, Request, Response},
     domain::types::Reference,
 };
 
 use super::{Session, show};
 use crate::{
     client::ClientError,
-    protocol::{diagnosis, problem::code_of},
+    protocol::{
+        diagnosis,
+        json::sign_in::Me,
+        problem::{NEEDS_FACTOR, code_of},
+    },
 };
 
 /// An error in the API's shape.
@@ -72,6 +76,11 @@ impl Failure {
     pub async fn diagnose(session: &Session<'_>, error: &ClientError) -> Self {
         if let Some(message) = refusal_message(session, error).await {
             return Self { message, ..Self::plain(error) };
+        }
+        if let (ClientError::Api(ApiError::Forbidden), Some(Principal::Staff { .. })) = (error, session.principal)
+            && session.client.get::<Me>("/v1/me").await.is_ok_and(|me| me.needs_factor)
+        {
+            return Self { message: NEEDS_FACTOR.into(), ..Self::plain(error) };
         }
         let retry = session.retry();
         Self::advise(error, &session.writes(), retry)

@@ -9,9 +9,12 @@ use stakehold_actors::domain::admin::Roles;
 use super::{Output, Session, secrets, show};
 use crate::{
     client::{ClientError, HttpClient},
-    protocol::json::{
-        Empty,
-        sign_in::{LogIn, LoginStep, Me, PresentFactor, RedeemCode, Redeemed},
+    protocol::{
+        json::{
+            Empty,
+            sign_in::{LogIn, LoginStep, Me, PresentFactor, RedeemCode, Redeemed},
+        },
+        problem::NEEDS_FACTOR,
     },
 };
 
@@ -57,7 +60,7 @@ pub async fn log_in(session: &Session<'_>, args: LoginArgs) -> Result<Output, Cl
     let step = complete(&client, client.json(Method::POST, "/v1/login", Some(body)).await?).await?;
     let token = step.token.clone().unwrap_or_default();
     if client.with_token(Some(&token)).get::<Me>("/v1/me").await.is_ok_and(|me| me.needs_factor) {
-        session.note("Your roles need a second factor; add one with `stakehold ctl factors add`.");
+        session.note(NEEDS_FACTOR);
     }
     Ok(Output::with_body(token, &step))
 }

@@ -34,24 +34,50 @@ pub struct Verified {
     pub balances: BTreeMap<Account, i128>,
 }
 
+/// Where an export's cut lies. The manifest that names the cut is not signed, so it could be that of an older audit.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct Cut {
+    /// The earliest of the cells' stamps.
+    pub at: u64,
+    /// The signed leaves after the cut, which are not replayed.
+    pub later_leaves: u64,
+}
+
 /// Every one of `witnesses` must have cosigned every checkpoint.
 ///
 /// # Errors
 /// Names the first place that is wrong.
 pub fn verify(dir: &Path, key: &VerifierKey, witnesses: &[VerifierKey]) -> Result<Verified, ExportError> {
+    verify_with_cut(dir, key, witnesses).map(|(verified, _)| verified)
+}
+
+/// As [`verify`], and tells where the cut lies.
+#[doc(hidden)]
+pub fn verify_with_cut(
+    dir: &Path,
+    key: &VerifierKey,
+    witnesses: &[VerifierKey],
+) -> Result<(Verified, Cut), ExportError> {
+    let mut place = Cut { at: u64::MAX, later_leaves: 0 };
     let (manifest, cells) = (Manifest::read(dir)?, read_export(dir)?);
     let wrong_manifest = |why: String| ExportError(format!("{} {why}.", dir.join(MANIFEST).display()));
     let (mut checkpoints, mut balances, mut totals, mut audit) = (Vec::new(), BTreeMap::new(), Totals::default(), None);
     for (events, cut) in cells.into_iter().zip(&manifest.cuts) {
         let (cell, files) = (events.cell, events.files.clone());
-        checkpoints.push(check_tree(&files, cell, key, witnesses)?);
-        let mut ledger = Ledger::new(manifest.cuts.len());
+        let checkpoint = check_tree(&files, cell, key, witnesses)?;
+        let (mut ledger, mut at) = (Ledger::new(manifest.cuts.len()), 0);
         for (index, event) in (0..).zip(events) {
-            ledger.apply(index, event?.record).map_err(|why| files.fault(index, why))?;
+            let event = event?;
+            at = event.position.at;
+            ledger.apply(index, event.record).map_err(|why| files.fault(index, why))?;
         }
         if ledger.cut.is_none() || audit.get_or_insert(ledger.cut) != &ledger.cut {
             return Err(wrong_manifest(format!("names leaf {cut} of {cell}, which is not the audit's cut")));
         }
+        place =
+            Cut { at: place.at.min(at), later_leaves: place.later_leaves + checkpoint.size.saturating_sub(cut + 1) };
+        checkpoints.push(checkpoint);
         totals.transit += ledger.transit;
         for (account, balance) in ledger.balances {
             *totals.class(account) += balance;
@@ -67,7 +93,7 @@ pub fn verify(dir: &Path, key: &VerifierKey, witnesses: &[VerifierKey]) -> Resul
         }
     }
     balances.retain(|account, balance| *balance != 0 || matches!(account, Account::Wallet(_)));
-    Ok(Verified { checkpoints, totals, balances })
+    Ok((Verified { checkpoints, totals, balances }, place))
 }
 
 /// Builds one tree from the leaves and one from the hashes. If either has the signed root, their first difference is

@@ -7,6 +7,7 @@ use std::{
 
 use stakehold_actors::domain::{
     position,
+    records::FillKind,
     types::{MarketId, OrderId, RunnerId},
 };
 
@@ -79,11 +80,19 @@ pub(super) struct Results {
     opening: Option<(u16, u64)>,
     settlements: BTreeMap<MarketId, u32>,
     removed: BTreeSet<(MarketId, RunnerId)>,
+    /// The stakes matched at the starting price in unsettled markets. A market's own `matched` leaves them out.
+    auctioned: BTreeMap<MarketId, i128>,
 }
 
 impl Results {
     pub fn new(only_voids: bool) -> Self {
-        Self { only_voids, opening: None, settlements: BTreeMap::new(), removed: BTreeSet::new() }
+        Self {
+            only_voids,
+            opening: None,
+            settlements: BTreeMap::new(),
+            removed: BTreeSet::new(),
+            auctioned: BTreeMap::new(),
+        }
     }
 }
 
@@ -93,12 +102,18 @@ impl Table for Results {
     }
 
     fn types(&self) -> &'static [&'static str] {
-        &["open", "market"]
+        &["open", "market", "fill"]
     }
 
     fn take(&mut self, entry: &Entry<'_>, sheet: &mut Sheet<'_>) -> Result<(), ReportError> {
         if entry.kind == "open" {
             self.opening = Some((entry.cell, entry.at));
+            return Ok(());
+        }
+        if entry.kind == "fill" {
+            if let FillEvent { market, size, kind: FillKind::StartingPrice, taker: true, .. } = entry.data()? {
+                *self.auctioned.entry(market).or_default() += i128::from(size.0);
+            }
             return Ok(());
         }
         let market: Market = entry.data()?;
@@ -122,11 +137,12 @@ impl Table for Results {
             return Ok(());
         }
         // Only a first settlement counts the matched amount, so that the total has each market once.
+        let stakes = i128::from(market.matched.0) + self.auctioned.remove(&market.market).unwrap_or(0);
         let (change, matched) = match (market.settlement, result.void) {
             (2.., _) => ("RESETTLED", Field::Empty),
-            (_, true) => ("VOID", Field::Sum(market.matched.0.into())),
+            (_, true) => ("VOID", Field::Sum(stakes)),
             (_, false) if self.only_voids => return Ok(()),
-            (_, false) => ("SETTLED", Field::Sum(market.matched.0.into())),
+            (_, false) => ("SETTLED", Field::Sum(stakes)),
         };
         Ok(row(change, winners(&market, result), matched)?)
     }

@@ -1,9 +1,8 @@
 //! Routes for the cluster's status, statistics and audit.
 
 use hyper::Method;
-use stakehold_actors::api::Request;
 
-use super::{Act, Route, Special, call, route};
+use super::{Act, Route, Special, route};
 use crate::protocol::json::{cluster, stats};
 
 pub(super) const CLUSTER: Route =
@@ -12,7 +11,7 @@ pub(super) const CLUSTER: Route =
         .answer::<cluster::Status>();
 
 pub(super) const AUDIT: Route =
-    call(Method::GET, "/v1/audit", "audit", "Sum the ledgers at a consistent cut", |_| Ok(Request::Audit))
+    route(Method::GET, "/v1/audit", "audit", "Sum the ledgers at a consistent cut", Act::Special(Special::Audit))
         .operator()
         .answer::<cluster::Audit>();
 

@@ -130,6 +130,7 @@ pub enum Special {
     Cases(CaseRoute),
     Log(LogRoute),
     Payments(PaymentRoute),
+    Audit,
 }
 
 /// Name and description of a query parameter.

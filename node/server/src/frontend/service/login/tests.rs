@@ -4,9 +4,11 @@ use std::{
 };
 
 use stakehold_actors::{
-    api::Request,
+    api::{Request, payments::PaymentRequest},
     domain::{
-        login::SESSION_MS,
+        admin::{AdminCommand, ApprovalId, Policy, Roles},
+        login::{Digest, FactorKind, SESSION_MS, Secret},
+        payments::PaymentNumber,
         types::{Minor, Reference},
     },
 };
@@ -127,4 +129,48 @@ async fn a_session_that_is_revoked_within_its_lease_cannot_add_a_key() {
     let mut thief = rig.enter(1).await.unwrap();
     rig.nodes[0].log_out(&rig.session).await.unwrap();
     assert!(matches!(thief.add_app_key(ADA, "mine", None).await, Err(CallError::Api(ApiError::Forbidden))));
+}
+
+#[tokio::test]
+async fn under_four_eyes_approving_needs_a_fresh_login() {
+    let rig = Rig::new().await;
+    let (api, address) = (&rig.nodes[0], ATTEMPT.address);
+    let mut operator = RequestContext::authenticate(api, OPERATOR_TOKEN, address, 0).await.unwrap();
+    let mut session = String::new();
+    for user in ["ann", "bob"] {
+        let issued = operator.add_staff(user, None, Roles::ALL).await.unwrap();
+        api.redeem_code(&issued.code, ATTEMPT.password, address).await.unwrap();
+        let Ok(Step::Session { token, .. }) = api.log_in(Attempt { user, code: Code::Later, ..ATTEMPT }).await else {
+            panic!("no session")
+        };
+        let context = RequestContext::authenticate(api, &token, address, 0).await.unwrap();
+        let (secret, asker) = (Secret(vec![1]), Asker::Session(context.session().unwrap()));
+        let (enrolment, name) = (Digest::of(&secret.0), String::new());
+        for action in [
+            LoginAction::Enrol { kind: FactorKind::Totp, secret: secret.clone() },
+            LoginAction::AddFactor { enrolment, name, secret, counter: 0, recovery_codes: vec![] },
+        ] {
+            context.commit(issued.holder, asker.clone(), action).await.unwrap();
+        }
+        session = token;
+    }
+    let needs_login = |outcome| matches!(outcome, Some(CallError::Api(ApiError::FreshLoginRequired)));
+    // For approving and rejecting a withdrawal, and then a proposal.
+    let refusals = async |age_ms| {
+        rig.clock.passed_ms.store(age_ms, Relaxed);
+        let mut context = RequestContext::authenticate(api, &session, address, 0).await.unwrap();
+        let review =
+            |approves| Request::Payment(PaymentRequest::Review { account: ADA, payment: PaymentNumber(1), approves });
+        [
+            context.call(review(true)).await.err(),
+            context.call(review(false)).await.err(),
+            context.decide(ApprovalId(1024), true).await.err(),
+            context.decide(ApprovalId(1024), false).await.err(),
+        ]
+        .map(needs_login)
+    };
+    assert_eq!(refusals(5 * 60_000).await, [false, false, true, false]);
+    operator.administer(AdminCommand::SetPolicy(Policy { four_eyes: true, ..Policy::default() })).await.unwrap();
+    assert_eq!(refusals(5 * 60_000).await, [true, false, true, false]);
+    assert_eq!(refusals(5 * 60_000 - 1).await, [false; 4]);
 }
