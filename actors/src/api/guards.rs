@@ -4,7 +4,7 @@
 
 use super::{Request, payments::PaymentRequest, sportsbook::BookRequest};
 use crate::domain::{
-    money::payments::Flow,
+    money::payments::{Flow, StaffStep},
     oversight::{
         admin::{
             Role::{Auditor, Payments, Risk, Support, Trader},
@@ -115,7 +115,11 @@ impl Guards {
             R::SetAccountCap { .. } => Self::act(RISK),
             // The cell lets staff only tighten.
             R::Protect { .. } => Self::act(Roles::of(&[Support, Risk])),
+            R::Payment(PaymentRequest::ByStaff { step: StaffStep::Claim(_), .. }) => {
+                Self::payout(PAYMENTS, Scope::Withdraw)
+            }
             R::Deposit { .. }
+            | R::Payment(PaymentRequest::ByStaff { step: StaffStep::Release | StaffStep::MarkPaid, .. })
             | R::SetAccountDiscount { .. }
             | R::Payment(PaymentRequest::Begin { flow: Flow::Deposit, .. } | PaymentRequest::Review { .. }) => {
                 Self::act(PAYMENTS)

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Access, Kind, Retry, RoutingKey};
 use crate::domain::{
-    money::payments::{Flow, PaymentNumber, PaymentQuery},
+    money::payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
     types::{AccountId, Minor, Reference},
 };
 
@@ -31,6 +31,12 @@ pub enum PaymentRequest {
         payment: PaymentNumber,
         approves: bool,
     },
+    /// Claims or releases a withdrawal that staff pay, or marks it paid.
+    ByStaff {
+        account: AccountId,
+        payment: PaymentNumber,
+        step: StaffStep,
+    },
 }
 
 impl PaymentRequest {
@@ -46,12 +52,20 @@ impl PaymentRequest {
                 (Account(account), Owner(account), Kind::Read, None, 1)
             }
             Self::List(PaymentQuery { account: None, .. }) => (Cluster, Operator, Kind::Read, None, heavy),
-            Self::Review { account, .. } => (Account(account), Operator, Kind::Write, None, 1),
+            Self::ByStaff { account, step: StaffStep::Claim(ref reference), .. } => {
+                (Account(account), Operator, Kind::Write, Some(reference), 1)
+            }
+            Self::Review { account, .. } | Self::ByStaff { account, .. } => {
+                (Account(account), Operator, Kind::Write, None, 1)
+            }
         };
         (key, access, kind, Retry::Idempotent, reference, cost)
     }
 
     pub(super) fn reference_mut(&mut self) -> Option<&mut Reference> {
-        if let Self::Begin { reference, .. } = self { Some(reference) } else { None }
+        match self {
+            Self::Begin { reference, .. } | Self::ByStaff { step: StaffStep::Claim(reference), .. } => Some(reference),
+            Self::Get { .. } | Self::List(_) | Self::Review { .. } | Self::ByStaff { .. } => None,
+        }
     }
 }

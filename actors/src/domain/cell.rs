@@ -1,7 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
-//! - Payments through a provider: `payments`, `payment_postings`.
+//! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`.
 //! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
@@ -49,6 +49,8 @@ mod refusals;
 mod settle;
 mod snapshot;
 mod sportsbook;
+mod staff_payouts;
+mod unplayed;
 pub mod views;
 
 use std::{collections::BTreeMap, sync::Arc};

@@ -109,12 +109,14 @@ pub enum PaymentKind {
     ChargebackReversal,
     /// The money has left the wallet, and is still in the exchange.
     PayoutRequest,
-    /// The provider has paid.
+    /// The provider or staff have paid.
     Payout,
     /// The money of a request is back in the wallet.
     PayoutFailure,
     /// The money of a payout is back in the wallet.
     PayoutReturn,
+    /// A refund has failed, and its money is back in the wallet.
+    RefundReversal,
 }
 
 /// One side of a match. It does not name the other side.

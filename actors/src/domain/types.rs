@@ -361,6 +361,7 @@ pub enum Refusal {
     NoProvider,
     TooManyPayments,
     PaymentDecided,
+    NotClaimant,
 }
 
 impl Refusal {
@@ -452,9 +453,14 @@ impl Refusal {
             Refusal::UnknownPayment => "The account has no such payment; list its payments to see which there are.",
             Refusal::NoProvider => "The exchange has no payment provider for this; ask the operator.",
             Refusal::TooManyPayments => {
-                "The account has 10 unfinished payments, or has begun 100 in 24 hours; try again later."
+                "The account has too many unfinished payments, or has begun 100 in 24 hours; try again later."
             }
-            Refusal::PaymentDecided => "This payment is not a withdrawal that can still be approved or rejected.",
+            Refusal::NotClaimant => {
+                "You do not hold the claim on this withdrawal, so do not pay it; the record of acts shows who does."
+            }
+            Refusal::PaymentDecided => {
+                "This payment is not a withdrawal that can be approved, claimed or rejected now."
+            }
             Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
             Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
             Refusal::NotOffered => "The sportsbook has no price for this runner at the moment.",

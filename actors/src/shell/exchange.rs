@@ -84,7 +84,8 @@ impl Exchange {
         let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
         let (replicas, leaders) = (LocalCells::default(), Arc::new(Leaders::new(router.clone(), &limits)));
         let feeds = Arc::new(Feeds::new(router.clone()));
-        let instant_withdrawals = limits.payments.is_none_or(|terms| terms.instant_withdrawals);
+        let instant_withdrawals = limits.allows_unpaid_withdrawals()
+            || limits.staff_payouts.is_some() && limits.payments.is_some_and(|terms| terms.withdrawals.is_none());
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -348,7 +349,14 @@ impl Exchange {
         steps
     }
 
-    /// Commits any command but `Begin` and `Review` through the cell's leader, and returns the payment.
+    /// False if this node's replicas show that the cells cannot [revise](PaymentCommand::Revise) a deposit yet.
+    #[doc(hidden)]
+    pub fn may_revise_payments(&self) -> bool {
+        let formats = self.replicas.iter().map(|replica| replica.read(crate::domain::cell::Cell::format));
+        formats.max().is_none_or(|format| format >= crate::domain::format::PAYMENT_SAFEGUARDS)
+    }
+
+    /// Commits any command that no client asks for through the cell's leader, and returns the payment.
     ///
     /// # Errors
     /// See [`ApiError`].

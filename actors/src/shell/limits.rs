@@ -1,6 +1,9 @@
 //! The settings of an exchange node.
 
-use crate::domain::{listing::options::NonRunners, money::payments::Terms};
+use crate::domain::{
+    listing::options::NonRunners,
+    money::payments::{StaffTerms, Terms},
+};
 
 /// Capacity limits, timeouts and defaults.
 #[derive(Clone, Debug)]
@@ -26,6 +29,19 @@ pub struct Limits {
     pub journal_keep_ms: Option<u64>,
     /// With `None`, there is no payment provider, and customers may use the instant withdrawal.
     pub payments: Option<Terms>,
+    /// If set, staff pay the customers' withdrawals that no provider pays.
+    #[doc(hidden)]
+    pub staff_payouts: Option<StaffTerms>,
+    /// Whether a withdrawal awaits approval if it needs money that came through a provider and was never bet.
+    #[doc(hidden)]
+    pub approve_unplayed: bool,
+}
+
+impl Limits {
+    /// Whether a customer may take money out of the wallet that nobody then pays.
+    pub(crate) fn allows_unpaid_withdrawals(&self) -> bool {
+        self.payments.is_none_or(|terms| terms.instant_withdrawals)
+    }
 }
 
 impl Default for Limits {
@@ -39,6 +55,8 @@ impl Default for Limits {
             default_non_runners: NonRunners::Uncovered,
             journal_keep_ms: None,
             payments: None,
+            staff_payouts: None,
+            approve_unplayed: false,
         }
     }
 }

@@ -196,16 +196,19 @@ fn the_first_format_with_cases_rations_them_and_their_holds() {
 }
 
 #[test]
-fn only_winnings_rest() {
-    let mut rig = Rig::new(format::NEWEST);
-    let policy = AdminCommand::SetPolicy(Policy { rest_s: 120, ..Policy::default() });
-    rig.ok(by(Actor::Operator, Command::Admin(Box::new(policy))));
-    rig.play(1_000, true);
-    assert_eq!([rig.withdraw(10_000_001), rig.withdraw(10_000_000)], [Err(Refusal::WithdrawalHeld), Ok(())]);
-    rig.now += 119_000;
-    assert_eq!([rig.withdraw(1), rig.withdraw(1_001)], [Err(Refusal::WithdrawalHeld), Err(Refusal::InsufficientFunds)]);
-    rig.now += 2_000;
-    assert_eq!(rig.withdraw(1_000), Ok(()));
+fn winnings_rest_with_their_stake() {
+    for (format, resting) in [(format::CASES, 1_000), (format::NEWEST, 2_000)] {
+        let mut rig = Rig::new(format);
+        let policy = AdminCommand::SetPolicy(Policy { rest_s: 120, ..Policy::default() });
+        rig.ok(by(Actor::Operator, Command::Admin(Box::new(policy))));
+        rig.play(1_000, true);
+        let (free, held) = (10_001_000 - resting, Err(Refusal::WithdrawalHeld));
+        assert_eq!([rig.withdraw(free + 1), rig.withdraw(free)], [held, Ok(())]);
+        rig.now += 119_000;
+        assert_eq!([rig.withdraw(1), rig.withdraw(resting + 1)], [held, Err(Refusal::InsufficientFunds)]);
+        rig.now += 2_000;
+        assert_eq!(rig.withdraw(resting), Ok(()));
+    }
 }
 
 #[test]

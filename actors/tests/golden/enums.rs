@@ -59,7 +59,7 @@ fn enum_encoding_is_stable() {
             NothingToCashOut ValueTooLow ExposureWouldRise CashOutTooLarge
             NotOffered PriceChanged EachWayNotOffered RelatedLegs LiabilityLimit ReturnLimit StakeTooSmall
             TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket
-            UnknownPayment NoProvider TooManyPayments PaymentDecided
+            UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

@@ -3,13 +3,14 @@
 use stakehold_actors::{
     api::payments::PaymentRequest,
     domain::{
+        admin::Actor,
         cell::Cell,
         command::{Command, Verdict},
         format,
         paging::Paged,
         payments::{
-            Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
-            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Provider,
+            Currency, Dispute, Facts, Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
+            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Provider, StaffStep,
         },
         records::PaymentKind,
         types::Minor,
@@ -32,7 +33,28 @@ fn currency() -> Currency {
 }
 
 pub fn begin() -> PaymentCommand {
-    PaymentCommand::Begin(NewPayment {
+    PaymentCommand::Begin(deposit())
+}
+
+fn begin_for_staff() -> PaymentCommand {
+    let (id, reference) = (PaymentId { random: 1, ..ID }, reference("pay-2"));
+    let call = NewPayment { id, flow: Flow::Withdrawal, amount: Minor(300), reference, ..deposit() };
+    PaymentCommand::BeginWith(call, Handling { by_staff: true, is_instant: true, approve_unplayed: false })
+}
+
+fn claim() -> PaymentCommand {
+    let step = StaffStep::Claim(reference("claim-1"));
+    PaymentCommand::ByStaff { account: ACCOUNT, payment: PaymentNumber(2048), actor: Actor::Operator, step }
+}
+
+fn revise() -> PaymentCommand {
+    let mut seen = observation();
+    seen.facts.refunded = Minor(400);
+    PaymentCommand::Revise { id: ID, seen, read: 1_000 }
+}
+
+fn deposit() -> NewPayment {
+    NewPayment {
         id: ID,
         flow: Flow::Deposit,
         amount: AMOUNT,
@@ -40,12 +62,16 @@ pub fn begin() -> PaymentCommand {
         provider: Provider::Stripe,
         currency: currency(),
         approve_above: Minor(100_000),
-    })
+    }
 }
 
 fn observe() -> PaymentCommand {
+    PaymentCommand::Observe(ID, observation())
+}
+
+fn observation() -> Observation {
     let disputes = [("dp_1".into(), Dispute { amount: Minor(700), won: true })].into();
-    let seen = Observation {
+    Observation {
         provider: Provider::Stripe,
         provider_id: "pi_1".into(),
         flow: Flow::Deposit,
@@ -53,8 +79,7 @@ fn observe() -> PaymentCommand {
         currency: currency(),
         checkout: Some("checkout".into()),
         facts: Facts { completed: true, failed: false, returned: false, refunded: Minor(1_000), disputes },
-    };
-    PaymentCommand::Observe(ID, seen)
+    }
 }
 
 pub fn request() -> PaymentRequest {
@@ -95,7 +120,12 @@ fn payments_keep_their_bytes() {
             "observe": PaymentCommand::Observe(..) => observe(),
             "abandon": PaymentCommand::Abandon(_) => PaymentCommand::Abandon(ID),
             "missing": PaymentCommand::Missing(_) => PaymentCommand::Missing(ID),
+            "begin with": PaymentCommand::BeginWith(..) => begin_for_staff(),
+            "revise": PaymentCommand::Revise { .. } => revise(),
+            "by staff": PaymentCommand::ByStaff { .. } => claim(),
         });
+        lines.value("ends of a claim", &[StaffStep::Release, StaffStep::MarkPaid]);
+        lines.value("refund reversal", &PaymentKind::RefundReversal);
         let query = PaymentQuery {
             account: Some(ACCOUNT),
             status: Some(PaymentStatus::Paid),
@@ -108,6 +138,8 @@ fn payments_keep_their_bytes() {
             "request to list": PaymentRequest::List(_) => PaymentRequest::List(query),
             "request to review": PaymentRequest::Review { .. } =>
                 PaymentRequest::Review { account: ACCOUNT, payment: NUMBER, approves: false },
+            "request by staff": PaymentRequest::ByStaff { .. } =>
+                PaymentRequest::ByStaff { account: ACCOUNT, payment: NUMBER, step: StaffStep::MarkPaid },
         });
         {
             use PaymentKind::*;
@@ -143,5 +175,13 @@ fn payments_keep_their_bytes() {
             let is_same = read.payment_by_id(ID) == cell.payment_by_id(ID) && read.balances() == cell.balances();
             if is_same { Ok(()) } else { Err("has another payment".into()) }
         });
+        let later = [revise(), begin_for_staff(), claim()].map(|command| Command::Payment(Box::new(command)));
+        for command in [Command::Raise { format: format::PAYMENT_SAFEGUARDS }].into_iter().chain(later) {
+            assert!(!matches!(cell.apply(1_000, command, &mut Out::new([].into())), Verdict::Refused(_)));
+        }
+        let written = Cell::snapshot(&cell).flatten().collect::<Vec<u8>>();
+        // Payments are the last part. Other topics add to the earlier ones.
+        let last = written.windows(5).rposition(|bytes| bytes == b"pay-2").unwrap();
+        lines.read("end of a snapshot with a revision and a claim", &written[last..], |_| Ok(()));
     });
 }

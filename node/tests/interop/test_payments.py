@@ -136,11 +136,17 @@ def test_a_deposit_and_its_refunds(node):
     assert not any(secret in node.log(0) for secret in [API_KEY, *SECRETS, intent.client_secret])
 
 
-def test_an_inquiry_takes_nothing_and_a_dispute_takes_its_amount_until_it_is_won(node, provider):
+def test_a_dispute_takes_what_stripe_has_withdrawn_whatever_its_status(node, provider):
     deposit = Deposit(node)
     deposit.pay()
-    for status, available in [("warning_needs_response", 5000), ("needs_response", 1000), ("won", 5000)]:
+    for status, moves, available in [
+        ("warning_needs_response", [], 5000),
+        ("prevented", [-4000], 1000),
+        ("lost", [-4000, 1500], 2500),
+        ("won", [-4000, 4000], 5000),
+    ]:
         dispute = {"id": "dp_1", "payment_intent": deposit.intent, "amount": 4000, "status": status}
+        dispute["balance_transactions"] = [{"amount": amount, "currency": "gbp"} for amount in moves]
         httpx.post(f"{provider}/_config/disputes", json=dispute).raise_for_status()
         assert (send(node, "stripe", deposit.event("dispute")), deposit.available()) == (200, available)
     assert [case["rule"] for case in node.get("/v1/cases")["cases"]] == ["chargeback"]

@@ -6,12 +6,15 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
+    admin::{Actor, StaffId},
     command::{Command, Verdict},
+    format::PAYMENT_SAFEGUARDS,
     ledger::Account,
     payments::{
-        Currency, Flow, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Step,
+        Currency, Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView,
+        Provider, StaffStep, Step,
     },
-    types::Minor,
+    types::{AccountId, Minor, Reference},
 };
 use stakehold_common::{
     fake_books::Books,
@@ -33,11 +36,18 @@ pub(super) struct Outside {
     /// What a node would commit on receiving an answer.
     answers: Vec<PaymentCommand>,
     begun: Vec<NewPayment>,
+    /// Deposits that a node has read, and will fetch in order to revise them.
+    reads: Vec<PaymentView>,
 }
 
 fn observe(record: Record) -> PaymentCommand {
     let id = record.reference.parse().expect("the exchange gave it");
     PaymentCommand::Observe(id, record.observation().expect("the fake provider's records are valid"))
+}
+
+fn revise(read: &PaymentView, record: Record) -> PaymentCommand {
+    let seen = record.observation().expect("the fake provider's records are valid");
+    PaymentCommand::Revise { id: read.id, seen, read: read.updated }
 }
 
 impl Run {
@@ -54,8 +64,46 @@ impl Run {
                 self.outside.requests.clear();
                 self.now += self.rng.below(30) * HOUR_MS;
             }
+            742..830 => self.pay_as_staff(),
+            830..870 => self.read_deposit(),
+            870..910 => self.fetch_revision(),
             _ => {}
         }
+    }
+
+    fn has_safeguards(&self, account: AccountId) -> bool {
+        self.world.books.cell(self.world.wallet_cell(account)).format() >= PAYMENT_SAFEGUARDS
+    }
+
+    /// Two members of staff and the operator work on the same list, without knowing of each other.
+    fn pay_as_staff(&mut self) {
+        let mut payments = self.payments();
+        if self.rng.percent(90) {
+            payments.retain(|payment| payment.is_by_staff() && payment.status.is_unfinished());
+        }
+        let Some(PaymentView { id, number, .. }) = self.any(&payments) else { return };
+        let actor = *self.rng.pick(&[Actor::Operator, Actor::Staff(StaffId(1)), Actor::Staff(StaffId(2))]);
+        let claim = |text| StaffStep::Claim(Reference::new(text).expect("a valid reference"));
+        let step = self.rng.pick(&[claim("a"), claim("b"), StaffStep::Release, StaffStep::MarkPaid]).clone();
+        self.pay(PaymentCommand::ByStaff { account: id.account, payment: number, actor, step });
+    }
+
+    fn read_deposit(&mut self) {
+        let mut payments = self.payments();
+        payments.retain(|payment| payment.refunded.is_positive() || payment.disputed.is_positive());
+        let Some(read) = self.any(&payments) else { return };
+        if self.has_safeguards(read.id.account) && self.rng.percent(50) {
+            let fail = |record: &mut Record| record.refunded = Minor(record.refunded.0 / 2);
+            self.outside.books.change(self.now, &read.id.to_string(), fail);
+            self.count("refund failed");
+        }
+        self.outside.reads.push(read);
+    }
+
+    fn fetch_revision(&mut self) {
+        let Some(read) = take(&mut self.rng, &mut self.outside.reads) else { return };
+        let record = self.outside.books.get(&read.id.to_string()).cloned();
+        self.outside.answers.extend(record.map(|record| revise(&read, record)));
     }
 
     /// Not through `propose`, whose commands are sent again with extreme values: the provider does not lie.
@@ -103,7 +151,13 @@ impl Run {
             _ => fresh,
         };
         self.outside.begun.push(call.clone());
-        self.pay(PaymentCommand::Begin(call));
+        if call.flow == Flow::Deposit || self.rng.percent(40) {
+            self.pay(PaymentCommand::Begin(call));
+        } else {
+            let (by_staff, approve_unplayed) = (self.rng.percent(60), self.rng.percent(70));
+            let is_instant = by_staff && self.rng.percent(50);
+            self.pay(PaymentCommand::BeginWith(call, Handling { by_staff, is_instant, approve_unplayed }));
+        }
     }
 
     fn drive(&mut self) {
@@ -190,7 +244,14 @@ impl Run {
             }
             self.pay(observe(record));
         }
-        for PaymentView { id, number, flow, status, .. } in self.payments() {
+        for payment in self.payments() {
+            let PaymentView { id, number, flow, status, .. } = payment;
+            if payment.is_by_staff() {
+                let (actor, step) = (Actor::Operator, StaffStep::MarkPaid);
+                self.pay(PaymentCommand::ByStaff { account: id.account, payment: number, actor, step });
+            } else if let Some(record) = self.outside.books.get(&id.to_string()).cloned() {
+                self.pay(revise(&payment, record));
+            }
             match (flow, status.is_unfinished()) {
                 (Flow::Deposit, true) => drop(self.pay(PaymentCommand::Abandon(id))),
                 (Flow::Withdrawal, true) => {

@@ -370,7 +370,7 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
         InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
         StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
-        UnknownPayment NoProvider TooManyPayments PaymentDecided
+        UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

@@ -108,6 +108,7 @@ impl Cell {
                 .ok_or(Refusal::UnknownAccount)??;
             cell.head.books.measured.external += i128::from(amount.0);
             ctx.post(Account::Wallet(account), Account::External, amount);
+            cell.limit_unplayed(account);
             let (kind, reference) = (PaymentKind::Withdrawal, reference.clone());
             cell.record(stamp, &Record::Payment { account, kind, amount, reference });
             Ok(())

@@ -12,7 +12,7 @@ use crate::domain::{
     oversight::admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     records::Record,
     retries::{content::ANY_CONTENT, references::Known},
-    types::{AccountId, Minor, Refusal},
+    types::{AccountId, Minor, Reference, Refusal},
 };
 
 impl Cell {
@@ -137,7 +137,21 @@ pub(super) fn payment_of(command: &Command) -> Option<(AccountId, Direction, Min
 
 pub(super) fn new_payment(command: &Command) -> Option<&NewPayment> {
     let Command::Payment(command) = command else { return None };
-    if let PaymentCommand::Begin(call) = &**command { Some(call) } else { None }
+    if let PaymentCommand::Begin(call) | PaymentCommand::BeginWith(call, _) = &**command { Some(call) } else { None }
+}
+
+/// The call that was made, if the command is an instant withdrawal, whether or not staff then pay it.
+pub(super) fn instant_withdrawal(command: &Command) -> Option<(AccountId, Minor, &Reference)> {
+    match command {
+        Command::Withdraw { account, amount, reference } => Some((*account, *amount, reference)),
+        Command::Payment(command) => match &**command {
+            PaymentCommand::BeginWith(call, handling) if handling.is_instant => {
+                Some((call.id.account, call.amount, &call.reference))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
 }
 
 /// A payment's retry carries another id.
@@ -145,6 +159,9 @@ fn is_retry(pending: &Command, Attributed { actor, command, .. }: &Attributed) -
     // These wait only when staff give them. A customer's own exclusion must not wait behind an equal proposal.
     if matches!(command, Command::Protect { .. } | Command::Sportsbook(_)) && !matches!(actor, Actor::Staff(_)) {
         return false;
+    }
+    if instant_withdrawal(pending).is_some() {
+        return instant_withdrawal(pending) == instant_withdrawal(command);
     }
     match new_payment(pending).zip(new_payment(command)) {
         Some((first, second)) => payment_of(pending) == payment_of(command) && first.reference == second.reference,

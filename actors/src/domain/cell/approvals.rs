@@ -7,7 +7,7 @@ use stakehold_raft::machine::Stamp;
 use super::{
     Cell,
     accounts::{self, check_amount, deposit_content, withdrawal_content},
-    acts::{new_payment, payment_of},
+    acts::{instant_withdrawal, new_payment, payment_of},
     apply_context::ApplyContext,
     lifecycle::Call,
 };
@@ -321,6 +321,7 @@ impl Cell {
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
             Command::SetDiscount { discount_bp, .. } => content(&accounts::Call::Discount(*discount_bp)),
             command => match new_payment(command) {
+                Some(call) if instant_withdrawal(command).is_some() => withdrawal_content(call.amount),
                 Some(call) => content(&accounts::Call::Pay(call.flow, call.amount)),
                 None => return,
             },

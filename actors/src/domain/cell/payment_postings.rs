@@ -24,13 +24,32 @@ impl Cell {
     /// Stores a new or changed payment. No other code changes one.
     pub(super) fn store_payment(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) {
         let before = self.payments.get(payment.number).cloned();
-        match payment.call.flow {
-            Flow::Deposit => self.post_deposit(ctx, &before.map(|before| before.facts).unwrap_or_default(), &payment),
-            Flow::Withdrawal => {
-                self.post_withdrawal(ctx, before.map_or(Holder::Wallet, |before| before.holder()), &payment);
+        let NewPayment { id, flow, amount, .. } = payment.call;
+        let mut updated = ctx.stamp;
+        let has_left = match flow {
+            Flow::Deposit => {
+                // A revision names the state that it has read by this time, so no two states may share it.
+                if let Some(before) = before.as_ref().filter(|before| before.facts.completed)
+                    && self.format >= format::PAYMENT_SAFEGUARDS
+                {
+                    updated = updated.max(before.updated.saturating_add(1));
+                }
+                let before = before.map(|before| before.facts).unwrap_or_default();
+                self.post_deposit(ctx, &before, &payment);
+                let change = payment.facts.due(amount)[2] - before.due(amount)[2];
+                self.add_unplayed(id.account, change.or_zero());
+                change.is_negative()
             }
+            Flow::Withdrawal => {
+                let before = before.map_or(Holder::Wallet, |before| before.holder());
+                self.post_withdrawal(ctx, before, &payment);
+                before != Holder::Provider && payment.holder() == Holder::Provider
+            }
+        };
+        self.payments.store(Payment { updated, ..payment });
+        if has_left {
+            self.limit_unplayed(id.account);
         }
-        self.payments.store(Payment { updated: ctx.stamp, ..payment });
     }
 
     fn post_deposit(&mut self, ctx: &mut ApplyContext<'_>, before: &Facts, payment: &Payment) {
@@ -43,7 +62,8 @@ impl Cell {
         let changes = [
             (PaymentKind::Deposit, LineKind::Deposit, captured),
             (PaymentKind::ChargebackReversal, LineKind::Repayment, (-charged_back).or_zero()),
-            (PaymentKind::Refund, LineKind::Reversal, -refunded),
+            (PaymentKind::RefundReversal, LineKind::Repayment, (-refunded).or_zero()),
+            (PaymentKind::Refund, LineKind::Reversal, -refunded.or_zero()),
             (PaymentKind::Chargeback, LineKind::Reversal, -charged_back.or_zero()),
         ];
         for (kind, line, change) in changes.into_iter().filter(|(.., change)| *change != Minor::ZERO) {
@@ -51,6 +71,8 @@ impl Cell {
             self.record_payment(now, call, kind, change.max(-change));
         }
         if captured.is_positive() {
+            let is_over_limit = self.format >= format::PAYMENT_SAFEGUARDS
+                && self.protections.check_deposit(now, call.id.account, captured).is_err();
             self.protections.count_deposit(now, call.id.account, captured);
             if self.check_allowed(now, payment).is_err() {
                 self.open_payment_case(
@@ -59,18 +81,30 @@ impl Cell {
                     payment,
                     "It was paid after the account was barred or closed.",
                 );
+            } else if is_over_limit {
+                self.open_payment_case(now, Rule::Payment, payment, "It was paid beyond the account's deposit limit.");
             }
         }
-        let is_new = |id: &String| !before.disputes.contains_key(id);
-        for (id, dispute) in after.disputes.iter().filter(|(id, dispute)| is_new(id) && !dispute.won) {
-            let problem = format!("The payer disputes {} of it ({id}).", self.in_units(dispute.amount, call.currency));
+        if refunded.is_negative() {
+            let problem = format!("A refund of {} has failed.", self.in_units(-refunded, call.currency));
+            self.open_payment_case(now, Rule::Payment, payment, &problem);
+        }
+        for (id, dispute) in after.disputes.iter().filter(|(_, dispute)| !dispute.won) {
+            let again = match before.disputes.get(id) {
+                None => "",
+                Some(known) if known.won => " again",
+                Some(_) => continue,
+            };
+            let problem =
+                format!("The payer disputes {} of it{again} ({id}).", self.in_units(dispute.amount, call.currency));
             self.open_payment_case(now, Rule::Chargeback, payment, &problem);
         }
     }
 
     fn post_withdrawal(&mut self, ctx: &mut ApplyContext<'_>, before: Holder, payment: &Payment) {
         let (now, call, amount) = (ctx.stamp, &payment.call, payment.call.amount);
-        let (payout, provider) = (Account::Payout(call.id.account), Account::Provider(call.provider));
+        let payout = Account::Payout(call.id.account);
+        let provider = if payment.is_by_staff() { Account::External } else { Account::Provider(call.provider) };
         let kind = match (before, payment.holder()) {
             (Holder::Wallet, Holder::Payout) => {
                 self.post_to_wallet(ctx, call, payout, LineKind::Withdraw, -amount);
@@ -142,13 +176,16 @@ impl Cell {
     /// A chargeback's case holds the account's withdrawals.
     pub(super) fn open_payment_case(&mut self, now: Stamp, rule: Rule, payment: &Payment, problem: &str) {
         let NewPayment { id, flow, amount, provider, currency, .. } = payment.call;
-        let amount = self.in_units(amount, currency);
+        let (amount, payer) = match payment.is_by_staff() {
+            true => (format!("{} minor units", amount.0), "staff"),
+            false => (self.in_units(amount, currency), provider.name()),
+        };
         let flow = if flow == Flow::Deposit { "Deposit" } else { "Withdrawal" };
         let finding = Finding {
             rule,
             subject: Subject::Account(id.account),
             at: now,
-            summary: format!("{flow} {id} of {amount} through {}: {problem}", provider.name()),
+            summary: format!("{flow} {id} of {amount} through {payer}: {problem}"),
             figures: Vec::new(),
             leaves: Vec::new(),
             related: Vec::new(),

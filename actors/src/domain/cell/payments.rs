@@ -13,8 +13,9 @@ use crate::domain::{
     format,
     money::{
         payments::{
-            Facts, Flow, Holder, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand, PaymentId, PaymentKey,
-            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
+            Facts, Flow, Handling, Holder, Mark, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand,
+            PaymentId, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
+            UNPAID_BY_STAFF_MAX,
         },
         wallet::MAX_BALANCE,
     },
@@ -40,12 +41,19 @@ impl Cell {
         }
         let by_id = |id| self.payments.by_id(id).cloned().ok_or(Refusal::UnknownPayment);
         match command {
-            PaymentCommand::Begin(call) => {
-                let NewPayment { id, flow, amount, ref reference, .. } = call;
-                return self.wallet_call(ctx.stamp, id.account, reference, &Call::Pay(flow, amount), amount, |cell| {
-                    cell.begin_payment(ctx, call.clone())
-                });
+            PaymentCommand::BeginWith(..) | PaymentCommand::Revise { .. } | PaymentCommand::ByStaff { .. }
+                if self.format < format::PAYMENT_SAFEGUARDS =>
+            {
+                return Err(Refusal::WrongState);
             }
+            PaymentCommand::Begin(call) => return self.begin_once(ctx, &call, Handling::default()),
+            PaymentCommand::BeginWith(NewPayment { flow: Flow::Deposit, .. }, _) => return Err(Refusal::WrongState),
+            PaymentCommand::BeginWith(call, handling) => return self.begin_once(ctx, &call, handling),
+            PaymentCommand::ByStaff { account, payment, actor, step } => {
+                let payment = self.own_payment(account, payment).ok_or(Refusal::UnknownPayment)?.clone();
+                self.staff_step(ctx, payment, actor, step)?;
+            }
+            PaymentCommand::Revise { id, seen, read } => self.revise(ctx, &by_id(id)?, seen, read)?,
             PaymentCommand::Review { account, payment, approves } => {
                 let payment = self.own_payment(account, payment).ok_or(Refusal::UnknownPayment)?.clone();
                 self.review_withdrawal(ctx, payment, approves)?;
@@ -63,7 +71,25 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    fn begin_payment(&mut self, ctx: &mut ApplyContext<'_>, call: NewPayment) -> Result<(), Refusal> {
+    fn begin_once(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        call: &NewPayment,
+        handling: Handling,
+    ) -> Result<Verdict, Refusal> {
+        let NewPayment { id, flow, amount, ref reference, .. } = *call;
+        let content = if handling.is_instant { Call::Withdraw(amount) } else { Call::Pay(flow, amount) };
+        self.wallet_call(ctx.stamp, id.account, reference, &content, amount, |cell| {
+            cell.begin_payment(ctx, call.clone(), handling)
+        })
+    }
+
+    fn begin_payment(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        call: NewPayment,
+        handling: Handling,
+    ) -> Result<(), Refusal> {
         let (now, account, amount) = (ctx.stamp, call.id.account, call.amount);
         check_amount(amount)?;
         let available = self.wallets.get(account).ok_or(Refusal::UnknownAccount)?.available();
@@ -89,14 +115,21 @@ impl Cell {
         let last_day =
             || self.payments.of_account(account).take_while(|other| now < other.created.saturating_add(DAY_MS));
         let unfinished = self.payments.of_account(account).filter(|other| other.status().is_unfinished());
-        if unfinished.count() >= UNFINISHED_MAX || last_day().count() >= PER_DAY_MAX {
+        let is_alike = |other: &&Payment| other.is_by_staff() == handling.by_staff;
+        let is_too_many = match unfinished.filter(is_alike).count() {
+            unfinished if handling.by_staff => unfinished >= UNPAID_BY_STAFF_MAX,
+            unfinished => unfinished >= UNFINISHED_MAX || last_day().filter(is_alike).count() >= PER_DAY_MAX,
+        };
+        if is_too_many {
             return Err(Refusal::TooManyPayments);
         }
         let withdrawn =
             last_day().filter(|other| other.call.flow == Flow::Withdrawal && other.holder() != Holder::Wallet);
         let withdrawn: Minor = withdrawn.map(|other| other.call.amount).sum();
-        let awaits_approval = call.flow == Flow::Withdrawal && withdrawn + amount > call.approve_above;
-        self.store_payment(ctx, Payment { awaits_approval, ..self.payments.draft(now, self.head.id, call) });
+        let is_unplayed = handling.approve_unplayed && amount > available - self.payments.unplayed(account);
+        let awaits_approval = call.flow == Flow::Withdrawal && (withdrawn + amount > call.approve_above || is_unplayed);
+        let payment = Payment { awaits_approval, ..self.payments.draft(now, self.head.id, call) };
+        self.store_payment(ctx, if handling.by_staff { payment.for_staff() } else { payment });
         Ok(())
     }
 
@@ -108,6 +141,23 @@ impl Cell {
     fn unpaid_deposits(&self, account: AccountId) -> Minor {
         let deposits = self.payments.of_account(account).filter(|payment| payment.call.flow == Flow::Deposit);
         deposits.filter(|payment| payment.status().is_unfinished()).map(|payment| payment.call.amount).sum()
+    }
+
+    /// Whether an unpaid deposit is within the present limits. The oldest ones that fit take the room.
+    fn fits_deposit_limit(&self, now: Stamp, deposit: &Payment) -> bool {
+        let account = deposit.call.id.account;
+        let fits = |sum| self.protections.check_deposit(now, account, sum).is_ok();
+        // An account without a limit needs no search.
+        if self.format < format::PAYMENT_SAFEGUARDS || fits(MAX_BALANCE) {
+            return true;
+        }
+        let older = self.payments.of_account(account).filter(|other| {
+            other.number < deposit.number && other.call.flow == Flow::Deposit && other.status().is_unfinished()
+        });
+        let amounts = Vec::from_iter(older.map(|other| other.call.amount));
+        let taken =
+            amounts.into_iter().rfold(Minor::ZERO, |sum, amount| if fits(sum + amount) { sum + amount } else { sum });
+        fits(taken + deposit.call.amount)
     }
 
     fn review_withdrawal(
@@ -129,6 +179,7 @@ impl Cell {
 
     fn send_withdrawal(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) -> Result<(), Refusal> {
         match (payment.call.flow, payment.status()) {
+            _ if payment.is_by_staff() => {}
             (Flow::Withdrawal, PaymentStatus::Requested) if self.owes(payment.call.id.account) => {
                 self.fail_payment(ctx, payment);
             }
@@ -143,7 +194,7 @@ impl Cell {
 
     fn observe(&mut self, ctx: &mut ApplyContext<'_>, payment: &Payment, seen: &Observation) -> Result<(), Refusal> {
         seen.validate().map_err(|_| Refusal::InvalidDefinition)?;
-        match payment.observing(ctx.stamp, seen) {
+        match self.observing(ctx.stamp, payment, seen) {
             Ok(next) if next == *payment => {}
             Ok(next) => self.store_payment(ctx, next),
             Err(what) => {
@@ -151,6 +202,32 @@ impl Cell {
                 let amount = self.in_units(*amount, *currency);
                 let problem = format!("The provider reports another {what}: {provider_id} over {amount} {currency}.");
                 self.open_payment_case(ctx.stamp, Rule::Payment, payment, &problem);
+            }
+        }
+        Ok(())
+    }
+
+    /// An observation may be older than a revision, so it must not bring back what that has removed.
+    fn observing(&self, now: Stamp, payment: &Payment, seen: &Observation) -> Result<Payment, &'static str> {
+        let next = payment.observing(now, seen)?;
+        Ok(if self.payments.marks.get(&payment.number) == Some(&Mark::Revised) { payment.clone() } else { next })
+    }
+
+    fn revise(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        payment: &Payment,
+        seen: Observation,
+        read: Stamp,
+    ) -> Result<(), Refusal> {
+        seen.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        let is_newer = payment.updated == read && payment.status() == PaymentStatus::Captured && seen.facts.completed;
+        if is_newer && payment.observing(ctx.stamp, &seen).is_ok() {
+            let mut facts = Facts { refunded: seen.facts.refunded, ..payment.facts.clone() };
+            facts.disputes.extend(seen.facts.disputes);
+            if facts != payment.facts {
+                self.payments.marks.insert(payment.number, Mark::Revised);
+                self.store_payment(ctx, Payment { facts, ..payment.clone() });
             }
         }
         Ok(())
@@ -165,12 +242,12 @@ impl Cell {
         }
     }
 
-    fn fail_payment(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) {
+    pub(super) fn fail_payment(&mut self, ctx: &mut ApplyContext<'_>, payment: Payment) {
         let facts = Facts { failed: true, ..payment.facts.clone() };
         self.store_payment(ctx, Payment { facts, checkout: None, ..payment });
     }
 
-    fn owes(&self, account: AccountId) -> bool {
+    pub(super) fn owes(&self, account: AccountId) -> bool {
         self.wallets.get(account).is_some_and(|wallet| wallet.owed().is_positive())
     }
 
@@ -191,7 +268,10 @@ impl Cell {
     /// their facts: the provider supplies those again. The old cluster may have rejected any unsent withdrawal, so each
     /// needs a new approval.
     pub(super) fn recover_payments(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
-        for later in latest.into_iter().flat_map(|cell| cell.payments.all()) {
+        if let Some(latest) = latest {
+            self.recover_staff_payouts(ctx, latest);
+        }
+        for later in latest.into_iter().flat_map(|cell| cell.payments.all()).filter(|later| !later.is_by_staff()) {
             let NewPayment { id, flow, amount, ref reference, .. } = later.call;
             let Some(wallet) = self.wallets.get(id.account) else { continue };
             if later.provider_id.is_none() && (later.sent.is_none() || later.facts.failed) {
@@ -237,15 +317,16 @@ impl Cell {
 
     /// Whether committing the observation would change nothing.
     pub fn has_observed(&self, id: PaymentId, seen: &Observation) -> bool {
-        self.payments.by_id(id).is_some_and(|payment| payment.observing(0, seen).as_ref() == Ok(payment))
+        self.payments.by_id(id).is_some_and(|payment| self.observing(0, payment, seen).as_ref() == Ok(payment))
     }
 
     /// What the leader must do for the unfinished payments, oldest first.
     pub fn payment_steps(&self, now: Stamp) -> impl Iterator<Item = (Step, PaymentView)> {
-        self.payments.unfinished().filter_map(move |payment| {
+        self.payments.unfinished().filter(|payment| !payment.is_by_staff()).filter_map(move |payment| {
             // A debtor's withdrawal fails in spite of a hold, so that it pays the debt.
             let repays = || payment.call.flow == Flow::Withdrawal && self.owes(payment.call.id.account);
-            let step = payment.next_step(now, || self.check_allowed(now, payment).is_ok() || repays())?;
+            let fits = || payment.call.flow == Flow::Withdrawal || self.fits_deposit_limit(now, payment);
+            let step = payment.next_step(now, || self.check_allowed(now, payment).is_ok() && fits() || repays())?;
             Some((step, payment.view()))
         })
     }

@@ -61,7 +61,7 @@ impl Cell {
         Some(self.wallets.get(account)?.means_under(market, cap))
     }
 
-    /// Counts a payout towards the limits, and lets any winnings rest.
+    /// Counts a payout towards the limits and as play, and lets it rest.
     pub(super) fn count_credit(&mut self, now: Stamp, line: &CreditLine) {
         let stake = match line.kind {
             CreditKind::Settlement => line.left_market,
@@ -71,9 +71,13 @@ impl Cell {
         let winnings = line.amount - line.left_market;
         self.protections.count_result(now, line.account, stake, -winnings);
         let rest_ms = u64::from(self.admin.policy.rest_s) * 1_000;
-        if rest_ms > 0 && winnings.is_positive() {
-            self.admin.restrictions(line.account).rest(now, rest_ms, winnings);
+        // A wrong result can also return a stake that the true one would take.
+        let resting = if self.format >= format::PAYMENT_SAFEGUARDS { line.amount } else { winnings };
+        if rest_ms > 0 && resting.is_positive() {
+            self.admin.restrictions(line.account).rest(now, rest_ms, resting);
         }
+        // A void bet plays nothing, also beside one that loses.
+        self.count_play(line.account, if winnings.is_positive() { stake } else { -winnings });
     }
 
     /// After a restore, no account may be less protected than in the `latest` known state.

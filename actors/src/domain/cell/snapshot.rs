@@ -28,6 +28,7 @@
 //! cases                                                if bit 4
 //! sportsbook                                           if bit 5
 //! payments                                             if bit 6
+//!   marks, unplayed deposits                           format 12
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -131,7 +132,7 @@ impl Cell {
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
         let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks());
-        let payments = (!self.payments.is_empty()).then(|| self.payments.chunks());
+        let payments = (!self.payments.is_empty()).then(|| self.payments.chunks(self.format));
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
             | payments.as_ref().map_or(0, |_| HAS_PAYMENTS)
@@ -263,7 +264,7 @@ impl Cell {
         let sportsbook = if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest) } else { Ok(Sportsbook::default()) };
         let sportsbook = sportsbook.map_err(|e| format!("the snapshot's sportsbook is unreadable: {e}"))?;
         sportsbook.count_stakes(&mut wallets);
-        let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest) } else { Ok(Payments::default()) };
+        let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest, format) } else { Ok(Payments::default()) };
         let payments = payments.map_err(|e| format!("the snapshot's payments are unreadable: {e}"))?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));

@@ -11,12 +11,15 @@ use super::{
     formats, verdicts,
 };
 use crate::{
-    api::{Principal, Response, payments::PaymentRequest},
+    api::{ApiError, Principal, Response, payments::PaymentRequest},
     domain::{
         command::Command,
-        format::PAYMENTS,
-        money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
-        types::Refusal,
+        format::{PAYMENT_SAFEGUARDS, PAYMENTS},
+        money::payments::{
+            Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider, StaffStep,
+            StaffTerms,
+        },
+        types::{AccountId, Minor, Reference, Refusal},
     },
     shell::{
         failure::Failure,
@@ -46,19 +49,7 @@ pub async fn serve(
     };
     let view = match request {
         PaymentRequest::Begin { account, flow, amount, reference } => {
-            let terms = leader.limits.payments.ok_or(Refusal::NoProvider)?;
-            let provider = if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals };
-            let draw = || u128::from(leaders.router.world.entropy.next_u64());
-            commit(PaymentCommand::Begin(NewPayment {
-                id: PaymentId { account, random: draw() << 64 | draw() },
-                flow,
-                amount,
-                reference: reference.clone(),
-                provider: provider.ok_or(Refusal::NoProvider)?,
-                currency: terms.currency,
-                approve_above: terms.approve_above,
-            }))
-            .await?;
+            commit(begin(leader, new_id(leaders, account), flow, amount, reference.clone()).await?).await?;
             let read = || replica.read(|cell| cell.payment_by_reference(account, &reference));
             for _ in 0..CHECKOUT_POLLS {
                 if read().is_none_or(|view| (view.flow, view.status) != (Flow::Deposit, PaymentStatus::Requested)) {
@@ -72,9 +63,94 @@ pub async fn serve(
             commit(PaymentCommand::Review { account, payment, approves }).await?;
             replica.read(|cell| cell.payment(account, payment))
         }
+        PaymentRequest::ByStaff { account, payment, step } => {
+            formats::require(replica, PAYMENT_SAFEGUARDS, "A withdrawal that staff pay").await?;
+            let is_claim = matches!(step, StaffStep::Claim(_));
+            commit(PaymentCommand::ByStaff { account, payment, actor: principal.actor(), step }).await?;
+            let view = replica.read(|cell| cell.payment(account, payment));
+            // A debtor's withdrawal has failed, and a success would tell the caller to pay it.
+            if is_claim && view.as_ref().is_some_and(|view| view.status != PaymentStatus::Sending) {
+                return Err(Refusal::PaymentDecided.into());
+            }
+            view
+        }
         PaymentRequest::Get { .. } | PaymentRequest::List(_) => unreachable!("reads are dispatched earlier"),
     };
     Ok(Response::Payment(Box::new(view.ok_or(Refusal::UnknownPayment)?)))
+}
+
+async fn begin(
+    leader: &CellLeader,
+    id: PaymentId,
+    flow: Flow,
+    amount: Minor,
+    reference: Reference,
+) -> Result<PaymentCommand, Failure> {
+    let limits = &leader.limits;
+    let has_handling =
+        flow == Flow::Withdrawal && formats::current(&leader.replica, PAYMENT_SAFEGUARDS).await? >= PAYMENT_SAFEGUARDS;
+    let handling = Handling { approve_unplayed: limits.approve_unplayed, ..Handling::default() };
+    let provider =
+        limits.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
+    let Some((provider, terms)) = provider.zip(limits.payments) else {
+        let terms = limits.staff_payouts.filter(|_| has_handling).ok_or(Refusal::NoProvider)?;
+        return Ok(for_staff(terms, id, amount, reference, handling));
+    };
+    let call = NewPayment {
+        id,
+        flow,
+        amount,
+        reference,
+        provider,
+        currency: terms.currency,
+        approve_above: terms.approve_above,
+    };
+    Ok(if has_handling { PaymentCommand::BeginWith(call, handling) } else { PaymentCommand::Begin(call) })
+}
+
+/// The command for a customer's instant withdrawal.
+pub async fn own_withdrawal(
+    leaders: &Leaders,
+    leader: &CellLeader,
+    account: AccountId,
+    amount: Minor,
+    reference: Reference,
+) -> Result<Command, Failure> {
+    let limits = &leader.limits;
+    if let Some(terms) = limits.staff_payouts {
+        if formats::current(&leader.replica, PAYMENT_SAFEGUARDS).await? >= PAYMENT_SAFEGUARDS {
+            let handling = Handling { is_instant: true, approve_unplayed: limits.approve_unplayed, by_staff: true };
+            return Ok(Command::Payment(Box::new(for_staff(
+                terms,
+                new_id(leaders, account),
+                amount,
+                reference,
+                handling,
+            ))));
+        }
+        tracing::warn!(cell = %leader.replica.id, "`payments.staff_payouts` needs a newer format: it is ignored");
+    }
+    if !limits.allows_unpaid_withdrawals() {
+        return Err(ApiError::Forbidden.into());
+    }
+    Ok(Command::Withdraw { account, amount, reference })
+}
+
+fn for_staff(
+    terms: StaffTerms,
+    id: PaymentId,
+    amount: Minor,
+    reference: Reference,
+    handling: Handling,
+) -> PaymentCommand {
+    let (StaffTerms { currency, approve_above }, provider) = (terms, Provider::Generic);
+    let call = NewPayment { id, flow: Flow::Withdrawal, amount, reference, provider, currency, approve_above };
+    PaymentCommand::BeginWith(call, Handling { by_staff: true, ..handling })
+}
+
+fn new_id(leaders: &Leaders, account: AccountId) -> PaymentId {
+    let draw = || u128::from(leaders.router.world.entropy.next_u64());
+    PaymentId { account, random: draw() << 64 | draw() }
 }
 
 impl Direct for PaymentCommand {
@@ -103,7 +179,13 @@ impl Direct for PaymentCommand {
         let (id, is_known) = match self {
             Self::Observe(id, seen) => (*id, replica.read(|cell| cell.has_observed(*id, seen))),
             Self::Send(id) | Self::Abandon(id) | Self::Missing(id) => (*id, false),
-            Self::Begin(_) | Self::Review { .. } => return Err(Refusal::WrongState.into()),
+            Self::Revise { id, .. } => {
+                formats::require(replica, PAYMENT_SAFEGUARDS, "A refund that has failed").await?;
+                (*id, false)
+            }
+            Self::Begin(_) | Self::BeginWith(..) | Self::Review { .. } | Self::ByStaff { .. } => {
+                return Err(Refusal::WrongState.into());
+            }
         };
         if !is_known {
             verdicts::plain(leader.wallet_command(id.account, Command::Payment(Box::new(self.clone()))).await?)?;

@@ -164,7 +164,11 @@ async fn serve_command(
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
         R::Withdraw { account, amount, reference } => {
-            (Wallet(account), Command::Withdraw { account, amount, reference })
+            let command = match principal {
+                Principal::Account(_) => payments::own_withdrawal(leaders, leader, account, amount, reference).await?,
+                Principal::Operator | Principal::Staff { .. } => Command::Withdraw { account, amount, reference },
+            };
+            (Wallet(account), command)
         }
         R::Payment(request) => return payments::serve(leaders, leader, request, principal, reason).await,
         R::SetAccountCap { account, cap, reference } => (Account(account), Command::SetCap { account, cap, reference }),

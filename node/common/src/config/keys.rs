@@ -302,13 +302,25 @@ pub const KEYS: &[Key] = &[
         "payments.approve_above",
         Kind::Integer { min: 0, max: 1_000_000_000_000 },
         "100000",
-        "Minor units that an account may withdraw through a provider in 24 hours without approval",
+        "Minor units that an account may withdraw through a provider or staff in 24 hours without approval",
     ),
     key(
         "payments.instant_withdrawals",
         Kind::Boolean,
         "false",
         "Let customers keep the instant withdrawal, which no provider pays, when a provider is configured",
+    ),
+    key(
+        "payments.staff_payouts",
+        Kind::Boolean,
+        "false",
+        "List the customers' withdrawals that no provider pays among the payments, for staff to pay",
+    ),
+    key(
+        "payments.approve_unplayed",
+        Kind::Boolean,
+        "false",
+        "Require approval for a withdrawal of money that came through a provider and was never bet",
     ),
     key(
         "payments.timeout_ms",

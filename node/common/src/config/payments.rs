@@ -20,6 +20,8 @@ pub struct Payments {
     pub generic: Endpoint,
     pub approve_above: Minor,
     pub instant_withdrawals: bool,
+    pub staff_payouts: bool,
+    pub approve_unplayed: bool,
     /// For one request to a provider.
     pub timeout: Duration,
 }
@@ -39,6 +41,8 @@ pub(super) struct RawPayments {
     generic_secrets_file: String,
     approve_above: Minor,
     instant_withdrawals: bool,
+    staff_payouts: bool,
+    approve_unplayed: bool,
     timeout_ms: u64,
 }
 
@@ -53,6 +57,8 @@ impl RawPayments {
             generic: endpoint("payments.generic_url", &self.generic_url, &self.generic_secrets_file)?,
             approve_above: self.approve_above,
             instant_withdrawals: self.instant_withdrawals,
+            staff_payouts: self.staff_payouts,
+            approve_unplayed: self.approve_unplayed,
             timeout: Duration::from_millis(self.timeout_ms),
         })
     }

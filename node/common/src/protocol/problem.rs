@@ -97,6 +97,7 @@ impl Problem {
             | Refusal::NoProvider
             | Refusal::TooManyPayments
             | Refusal::PaymentDecided
+            | Refusal::NotClaimant
             | Refusal::Excluded
             | Refusal::CoolingOff
             | Refusal::NoPendingIncrease

@@ -1,4 +1,4 @@
-// All accounts' payments, the approval of withdrawals, and reconciliation.
+// All accounts' payments, the approval and payment of withdrawals, and reconciliation.
 
 import { get, send, write } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
@@ -17,8 +17,9 @@ const POLL_MS = 5000;
 const OVERDUE_MS = 12 * 3600000;
 
 /** @param {Payment} payment @param {"approve" | "reject"} verb @param {() => void} done */
-function openReview({ account, payment, amount, status }, verb, done) {
-  const effect = verb === "approve" ? "The provider then pays it out." : "The money then returns to the wallet.";
+function openReview({ account, payment, amount, status, by_staff }, verb, done) {
+  const payer = by_staff ? "Staff can then pay it." : "The provider then pays it out.";
+  const effect = verb === "approve" ? payer : "The money then returns to the wallet.";
   openForm({
     title: `${word(verb)} the withdrawal`,
     action: word(verb),
@@ -34,13 +35,40 @@ function openReview({ account, payment, amount, status }, verb, done) {
   });
 }
 
+/** The steps of a withdrawal that staff pay: each one's button, advice and confirmation. */
+const STAFF_STEPS = {
+  claim: ["Claim", "Once you hold the claim, send the money. Nobody else can pay or reject it.", "Claimed. Pay it."],
+  paid: ["Mark paid", "Do this once you have sent the money.", "Marked paid."],
+  release: ["Release", "Do this only if no money was sent. Anyone can then pay or reject it.", "Released."],
+};
+
+/** @param {Payment} payment @param {keyof typeof STAFF_STEPS} step @param {() => void} done */
+function staffButton({ account, payment, amount, id }, step, done) {
+  const [action, advice, confirmation] = STAFF_STEPS[step];
+  return button(action, () => openForm({
+    title: action,
+    action,
+    explained: true,
+    body: [h("p", "", `Account ${account} has asked for ${money(amount)}. ${advice}`),
+      h("p", "muted anywhere", `Reference for the transfer: ${id}`)],
+    async submit(reference, options) {
+      await write("POST", `/accounts/${account}/payments/${payment}/${step}`, step === "claim" ? { reference } : {},
+        options);
+      toast(confirmation);
+      done();
+    },
+  }));
+}
+
 /** @param {Payment} payment @param {() => void} done */
 function reviewButtons(payment, done) {
-  const { flow, status, provider_id, updated } = payment;
+  const { flow, status, provider_id, updated, by_staff } = payment;
   const isOverdue = status === "SENDING" && provider_id == null && Date.now() - updated > OVERDUE_MS;
   const isUnsent = flow === "WITHDRAWAL" && ["AWAITING_APPROVAL", "REQUESTED"].includes(status);
   return may("pay") && h("div", "row end",
     status === "AWAITING_APPROVAL" && button("Approve", () => openReview(payment, "approve", done)),
+    by_staff && status === "REQUESTED" && staffButton(payment, "claim", done),
+    by_staff && status === "SENDING" && [staffButton(payment, "paid", done), staffButton(payment, "release", done)],
     (isUnsent || isOverdue) && button("Reject", () => openReview(payment, "reject", done)));
 }
 
@@ -84,14 +112,16 @@ export function paymentsScreen(root, signal) {
     const status = filter === "all" ? "" : filter;
     const list = paymentList(current.signal, "/payments", { status }, "No such payments.", [
       ["Account", (row) => accountLink(row.account), "nowrap"],
-      ["Provider", (row) => [word(row.provider), h("small", "muted anywhere", row.provider_id ?? row.id)], "wide"],
+      ["Provider", (row) => [row.by_staff ? "Staff" : word(row.provider),
+        h("small", "muted anywhere", (!row.by_staff && row.provider_id) || row.id)], "wide"],
       ["", (row) => reviewButtons(row, () => list.refresh())],
     ]);
     results.replaceChildren(list.element);
   }
   signal.addEventListener("abort", () => current.abort());
   show(FILTERS[0]);
-  root.append(heading("Payments", "Deposits and withdrawals through a provider, newest first."));
+  root.append(heading("Payments",
+    "Deposits through a provider, and withdrawals that a provider or staff pay, newest first."));
   if (may("audit")) root.append(reconciliationCard(signal));
   root.append(h("section", "card", chips, results));
 }

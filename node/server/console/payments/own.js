@@ -55,14 +55,16 @@ export function ownPaymentsScreen(root, signal) {
   const has = (scope) => store.me.scopes?.includes(scope) ?? true;
   const actions = resource(signal, () => get("/payments/providers"), (/** @type {PaymentProviders} */ providers) => [
     !providers.deposits && notice("This exchange has no payment provider. The operator pays money in."),
-    providers.deposits && !providers.withdrawals && notice("To withdraw, ask the operator."),
+    providers.deposits && !providers.withdrawals && !providers.staff_payouts
+      && notice("To withdraw, ask the operator."),
     h("div", "row",
       providers.deposits && has("trade")
         && button("Deposit", () => openPayment("deposits", begun), { class: "button primary" }),
-      providers.withdrawals && has("withdraw") && button("Withdraw", () => openPayment("withdrawals", begun))),
+      (providers.withdrawals || providers.staff_payouts) && has("withdraw")
+        && button("Withdraw", () => openPayment("withdrawals", begun))),
   ]);
   on(signal, ["connected"], list.refresh);
   watch(signal, () => patch(figures, balances(account())));
-  root.append(heading("Payments", "Deposits and withdrawals through the payment provider.", actions.element),
+  root.append(heading("Payments", "Your deposits and withdrawals.", actions.element),
     figures, card("Your payments", list.element));
 }

@@ -14,11 +14,13 @@ interface Payment {
   disputed: number;
   created: number;
   updated: number;
+  by_staff: boolean;
 }
 
 interface PaymentProviders {
   deposits: string | null;
   withdrawals: string | null;
+  staff_payouts: boolean;
 }
 
 interface PaymentReconciliation {

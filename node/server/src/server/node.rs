@@ -199,6 +199,8 @@ impl Node {
             journal_keep_ms: config.journal_keep_days.map(|days| days.saturating_mul(24 * 3_600_000)),
             default_non_runners: config.default_non_runners,
             payments: providers.as_ref().map(|providers| providers.terms),
+            staff_payouts: payments::staff_terms(&config),
+            approve_unplayed: config.payments.approve_unplayed,
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
@@ -250,6 +252,10 @@ impl Node {
         api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
         ledger_log::start(log_settings, &kernel.exchange, founding.cells, &api)
             .map_err(|error| StartError::LedgerLog(format!("The ledger log's thread cannot be started: {error}.")))?;
+        api.staff_payouts.get_or_init(|| config.payments.staff_payouts);
+        if providers.is_some() || config.payments.staff_payouts {
+            payments::measure(&kernel.exchange, &api);
+        }
         if let Some(providers) = providers {
             payments::start(providers, &kernel.exchange, &api);
         }

@@ -421,6 +421,8 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
         ("node", n.to_string()),
         ("currency_decimals", options.decimals().places().to_string()),
         ("default_non_runners", "COVERED".into()),
+        ("payments.staff_payouts", "true".into()),
+        ("payments.approve_unplayed", "true".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

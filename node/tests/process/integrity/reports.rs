@@ -54,6 +54,12 @@ async fn trade(exchange: &Exchange) -> Value {
     eventually("the correction", async || correct().await == "OK").await;
     eventually("the payout", async || backer.get("/v1/accounts/me").await["available"].as_i64() > Some(50_000)).await;
     backer.post("/v1/accounts/me/withdraw", json!({"amount": 123, "reference": "+w"})).await;
+    let payment = &operator.get("/v1/payments").await["payments"][0];
+    for step in ["claim", "paid"] {
+        operator.ctl_text(&["payments", step, &payment["account"].to_string(), &payment["payment"].to_string()]);
+    }
+    let instant = json!({"amount": 45, "reference": "+w2"});
+    operator.post(&format!("/v1/accounts/{}/withdraw", payment["account"]), instant).await;
     backer.post("/v1/accounts/me/time-out", json!({"hours": 24})).await;
     operator.post("/v1/cases", json!({"rule": "traffic", "at": 1, "summary": " =A1"})).await;
     eventually("all money has arrived", async || operator.get("/v1/audit").await["in_flight"] == 0).await;
@@ -67,6 +73,7 @@ async fn totals_equal_the_audit_and_text_stays_text() {
     let of = |kind| report(&auditor, &[kind]);
     let (payments, revenue, liability, wagers) = (of("payments"), of("revenue"), of("liability"), of("wagers"));
     assert_eq!(total(&payments, "deposit") - total(&payments, "withdrawal"), audit["external"]);
+    assert_eq!(total(&payments, "withdrawal"), 123 + 45);
     assert!(total(&revenue, "commission") > 0 && total(&liability, "margin") > 0);
     assert_eq!(total(&revenue, "commission"), audit["commission"]);
     assert_eq!(total(&revenue, "rounding") + total(&revenue, "cross"), audit["rounding"]);
@@ -80,7 +87,7 @@ async fn totals_equal_the_audit_and_text_stays_text() {
     assert_eq!([&results, &voids, &cases, &of("limits")].map(|csv| total(csv, "count")), [2, 2, 1, 1]);
     for (csv, text) in [
         (&wagers, r#","'-2;=cmd""#),
-        (&payments, r#",0.00,1.23,"'+w""#),
+        (&payments, r#",0.00,0.45,"'+w2""#),
         (&results, r#","'=1+1",SETTLED,1,"B, ""b"" (2)",10.01"#),
         (&voids, r#",RESETTLED,2,"'@A (1)","#),
         (&voids, r#",NON_RUNNER,0,"C (3), factor 10.000 %","#),

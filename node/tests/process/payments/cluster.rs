@@ -8,7 +8,10 @@ use stakehold_actors::domain::{payments::Flow, types::Minor};
 
 use crate::{
     payments::site::{ME, Site, id},
-    support::{PROGRAM, eventually, exchange::order},
+    support::{
+        PROGRAM, eventually,
+        exchange::{Exchange, order},
+    },
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -170,4 +173,78 @@ async fn reconciliation_opens_one_case_for_each_difference() {
         assert_eq!(cases, [(None, false), (Some(7), false), (Some(7), false), (Some(7), true)]);
     }
     assert_eq!(site.wallet().await, [3_000, 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refund_that_fails_at_the_provider_returns_to_the_wallet() {
+    let site = Site::start(1).await;
+    let deposit = site.deposit(8_000).await;
+    for (refunded, available) in [(3_000, 5_000), (0, 8_000), (1_000, 7_000)] {
+        site.provider
+            .with_books(|books, now| books.change(now, id(&deposit), |record| record.refunded = Minor(refunded)));
+        site.reconcile().await;
+        assert_eq!(site.wallet().await, [available, 0]);
+    }
+    site.assert_books_agree().await;
+    assert!(site.operator().get("/v1/cases").await.to_string().contains("A refund of 30.00 has failed."));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_bet_that_is_won_or_lost_frees_a_deposit_from_approval() {
+    let site = Site::start_with(1, &[]).await;
+    let (operator, layer) = (site.operator(), site.exchange.customer(8, 9_000).await);
+    site.deposit(2_000).await;
+    operator.post("/v1/accounts/7/deposit", json!({"amount": 100})).await;
+    let waits = async |amount| {
+        let withdrawal = site.withdraw(amount).await;
+        operator.code("POST", &format!("/v1/accounts/7/payments/{}/reject", withdrawal["payment"]), json!({})).await;
+        withdrawal["status"] == "AWAITING_APPROVAL"
+    };
+    for (is_matched, result, available) in [
+        (false, json!({"winners": [2]}), 2_100),
+        (true, json!({"void": true}), 2_100),
+        (true, json!({"winners": [2]}), 1_300),
+    ] {
+        assert!(waits(101).await);
+        let market = site.exchange.market().await;
+        site.customer.post(&format!("{market}/orders"), order("BACK", 800)).await;
+        if is_matched {
+            layer.post(&format!("{market}/orders"), order("LAY", 800)).await;
+        }
+        operator.post(&format!("{market}/settle"), result).await;
+        eventually("the payout", async || operator.get("/v1/accounts/7").await["in_markets"] == 0).await;
+        assert_eq!(site.wallet().await, [available, 0]);
+    }
+    operator.post("/v1/accounts/7/deposit", json!({"amount": 400})).await;
+    assert_eq!([waits(501).await, waits(500).await], [true, false]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_provider_staff_see_a_withdrawal_and_one_of_them_pays_it() {
+    let exchange = Exchange::start(1, &[]).await;
+    let customer = exchange.customer(7, 50_000).await;
+    let (first, second) = (exchange.staff("first", &["payments"]).await, exchange.staff("second", &["payments"]).await);
+    for _ in 0..2 {
+        let receipt = customer.post(&format!("{ME}/withdraw"), json!({"amount": 43_217, "reference": "out"})).await;
+        assert_eq!([&receipt["amount"], &receipt["available"]], [43_217, 6_783]);
+    }
+    let listed = first.get("/v1/payments?status=requested").await["payments"].clone();
+    let ([payment], audit) = (&listed.as_array().unwrap()[..], async || first.get("/v1/audit").await) else { panic!() };
+    assert_eq!(json!([payment["amount"], payment["by_staff"], audit().await["held"]]), json!([43_217, true, 43_217]));
+    let path = format!("/v1/accounts/7/payments/{}", payment["payment"]);
+    for (caller, step, code) in [
+        (&first, "paid", "NOT_CLAIMANT"),
+        (&first, "claim", "OK"),
+        (&first, "claim", "NOT_CLAIMANT"),
+        (&second, "claim", "NOT_CLAIMANT"),
+        (&second, "reject", "PAYMENT_DECIDED"),
+        (&second, "paid", "NOT_CLAIMANT"),
+        (&first, "paid", "OK"),
+    ] {
+        assert_eq!(caller.code("POST", &format!("{path}/{step}"), json!({})).await, code, "{step}");
+    }
+    let (audit, acts) = (audit().await, exchange.operator.get("/v1/acts?limit=1&account=7").await);
+    assert_eq!(json!([audit["conserved"], audit["held"], audit["external"]]), json!([true, 0, 6_783]));
+    assert_eq!(acts["acts"][0]["deed"]["action"], "mark_withdrawal_paid");
+    assert_eq!(customer.post(&format!("{ME}/payments/withdrawals"), json!({"amount": 1})).await["by_staff"], true);
 }

@@ -50,6 +50,46 @@ fn the_order_and_repeats_of_observations_do_not_matter() {
 }
 
 #[test]
+fn only_a_revision_of_the_present_state_takes_back_a_refund() {
+    let (mut rig, deposit) = Rig::funded(8_000);
+    let refunded = |amount| Facts { refunded: Minor(amount), ..captured() };
+    let read = |rig: &Rig| rig.cell.payment_by_id(deposit.id).unwrap().updated;
+    let revise = |rig: &mut Rig, facts, read| {
+        rig.pay(PaymentCommand::Revise { id: deposit.id, seen: seen(&deposit, facts), read }).unwrap();
+        rig.money()[0]
+    };
+    // The clock stands still throughout.
+    let before_refund = read(&rig);
+    rig.observe(&deposit, refunded(3_000));
+    let after_refund = read(&rig);
+    assert_eq!(revise(&mut rig, refunded(0), before_refund), 5_000);
+    assert_eq!(revise(&mut rig, refunded(0), after_refund), 8_000);
+    rig.observe(&deposit, refunded(3_000));
+    assert_eq!(revise(&mut rig, refunded(3_000), after_refund), 8_000);
+    for (facts, available) in [(disputed(4_000, true), 8_000), (disputed(2_500, false), 5_500), (refunded(500), 5_000)]
+    {
+        let now = read(&rig);
+        assert_eq!(revise(&mut rig, facts, now), available);
+    }
+    assert_eq!((rig.money(), rig.cases()), ([5_000, 0, 0, 5_000], vec![Rule::Chargeback, Rule::Payment]));
+}
+
+#[test]
+fn a_new_limit_cancels_the_checkouts_that_do_not_fit_and_one_that_is_paid_gets_a_case() {
+    let mut rig = Rig::new();
+    let open = [600, 100_000, 400, 1].map(|amount| rig.begin(Flow::Deposit, amount).unwrap());
+    open.iter().for_each(|deposit| rig.observe(deposit, Facts::default()));
+    let key = LimitKey { kind: LimitKind::Deposit, period: Period::Day };
+    rig.run(Command::Protect { account: ADA, change: ProtectionChange::SetLimit { key, amount: Some(Minor(1_000)) } })
+        .unwrap();
+    assert_eq!(rig.steps(), [Step::Fetch, Step::Cancel, Step::Fetch, Step::Cancel]);
+    rig.observe(&open[0], captured());
+    assert_eq!(rig.cases(), []);
+    rig.observe(&open[1], captured());
+    assert_eq!((rig.money()[0], rig.cases(), rig.steps()), (100_600, vec![Rule::Payment], vec![Step::Cancel; 2]));
+}
+
+#[test]
 fn a_refund_and_a_dispute_together_take_no_more_than_was_captured() {
     let (mut rig, deposit) = Rig::funded(5_000);
     rig.observe(&deposit, Facts { refunded: Minor(3_000), ..disputed(5_000, false) });

@@ -23,6 +23,10 @@ pub fn id(payment: &Value) -> &str {
 impl Site {
     /// The provider sends no webhooks.
     pub async fn start(nodes: usize) -> Self {
+        Self::start_with(nodes, &[("PAYMENTS_APPROVE_UNPLAYED", "false")]).await
+    }
+
+    pub async fn start_with(nodes: usize, more: &[(&str, &str)]) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let provider = FakeProvider::start(directory.path()).await.unwrap();
         let secrets = provider.secrets_file().display().to_string();
@@ -32,7 +36,7 @@ impl Site {
             ("PAYMENTS_APPROVE_ABOVE", "3000"),
             ("PAYMENTS_TIMEOUT_MS", "1500"),
         ];
-        let exchange = Exchange::start(nodes, &settings).await;
+        let exchange = Exchange::start(nodes, &[&settings, more].concat()).await;
         let created = exchange.operator.post("/v1/accounts", json!({"account": 7, "name": "Customer"})).await;
         let customer = exchange.operator.with_token(&created["token"]);
         Self { exchange, provider, customer, _directory: directory }

@@ -64,7 +64,9 @@ async fn a_second_large_withdrawal_waits_and_runs_once() {
     second.ctl_text(&["approvals", "reject", rejected.rsplit('/').next().unwrap()]);
     assert_eq!(approve(&first, &rejected).await, "APPROVAL_DECIDED");
     assert_eq!(customer.code("POST", path, body("w3")).await, "APPROVAL_REJECTED");
-    assert_eq!(operator.get("/v1/audit").await["external"], 1_800_000);
+    // Staff have yet to pay the customer's own withdrawal.
+    let audit = operator.get("/v1/audit").await;
+    assert_eq!([&audit["external"], &audit["held"]], [2_400_000, 600_000]);
 
     let acts = operator.get("/v1/acts?account=1").await["acts"].as_array().unwrap().clone();
     let done: Vec<_> = acts.iter().filter(|act| act["deed"]["reference"] == "w2" && act["status"] == "DONE").collect();

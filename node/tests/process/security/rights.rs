@@ -63,6 +63,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("operator payments support risk auditor", "accounts payments"),
     ("operator payments risk auditor", "audit payment_reconciliation"),
+    ("operator payments", "claim_withdrawal release_withdrawal mark_withdrawal_paid"),
     ("operator payments", "deposit set_discount approve_withdrawal reject_withdrawal reconcile_payments"),
     ("operator support", "set_profile disable_login reset_login"),
     ("operator risk", "set_cap set_standing release_hold open_case confirm_case dismiss_case"),

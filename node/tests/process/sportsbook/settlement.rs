@@ -38,7 +38,7 @@ async fn a_correction_reopens_a_ticket_and_pays_only_differences() {
     house.expect(&double, "OPEN", 0).await;
     races[1].settle(&[1]).await;
     house.expect(&double, "SETTLED", 6_000).await;
-    house.customer.post("/v1/accounts/me/withdraw", json!({"amount": BALANCE + 4_000})).await;
+    house.exchange.operator.post("/v1/accounts/7/withdraw", json!({"amount": BALANCE + 4_000})).await;
     races[1].when_paid("resettle", json!({"void": true})).await;
     house.expect(&double, "SETTLED", 2_000).await;
     assert_eq!((house.wallet("available").await, house.wallet("owed").await), (0, 3_000));

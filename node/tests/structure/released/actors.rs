@@ -77,7 +77,7 @@ const _: () = {
     { use stakehold_actors::domain::paging::{PAGE_MAX, Paged, ROWS_MAX, SCAN_MAX}; }
     { use stakehold_actors::domain::payments::{Currency, DEPOSIT_OPEN_MS, DISPUTES_MAX, Dispute, Facts, Flow,
         NewPayment, Observation, PER_DAY_MAX, PaymentCommand, PaymentId, PaymentKey, PaymentNumber, PaymentQuery,
-        PaymentStatus, PaymentView, Provider, REPEAT_MS, Step, Terms, UNFINISHED_MAX, is_plain_id}; }
+        PaymentStatus, PaymentView, Provider, REPEAT_MS, StaffStep, Step, Terms, UNFINISHED_MAX, is_plain_id}; }
     { use stakehold_actors::domain::position::{Outcomes, Position, Positions, cost, liability}; }
     { use stakehold_actors::domain::protection::{CONFIRMATION_MS, COOLING_OFF_MS, EXCLUSION_MONTHS, Exclusion, HOUR_MS,
         LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionEvent, ProtectionView,

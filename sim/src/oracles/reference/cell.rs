@@ -118,6 +118,8 @@ pub struct Cell {
     pub(super) cancels: BTreeMap<AccountId, u64>,
     pub wallets: BTreeMap<AccountId, Wallet>,
     pub(super) payments: Vec<Payment>,
+    /// What came through a provider, and was neither bet nor paid out.
+    pub(super) unplayed: BTreeMap<AccountId, i64>,
     /// Until when a chargeback holds an account's withdrawals.
     pub(super) holds: BTreeMap<AccountId, Stamp>,
     pub markets: BTreeMap<MarketId, Market>,
@@ -167,6 +169,7 @@ impl Cell {
             cancels: BTreeMap::new(),
             wallets: BTreeMap::new(),
             payments: vec![],
+            unplayed: BTreeMap::new(),
             holds: BTreeMap::new(),
             markets: BTreeMap::new(),
             created: 0,
@@ -422,7 +425,9 @@ impl Cell {
                 let wallet = self.wallet(*account)?;
                 wallet.take(sum)?;
                 wallet.note(stamp, "withdraw", sum, None, Some(reference));
-                Ok(receipt(*account, reference, *amount, wallet.available))
+                let available = wallet.available;
+                self.money_left(*account);
+                Ok(receipt(*account, reference, *amount, available))
             }
             Command::SetCap { account, cap, reference } => {
                 if cap.is_some_and(|cap| cap.0 < 0 || cap.0 > MAX_BALANCE) {
@@ -625,6 +630,9 @@ impl Cell {
 
     pub(super) fn credited(&mut self, market: MarketId, account: AccountId, amount: i64, kind: CreditKind, left: i64) {
         let stamp = self.stamp;
+        if kind == CreditKind::Settlement {
+            self.played(account, left, amount);
+        }
         if let Ok(wallet) = self.wallet(account) {
             wallet.credit(amount);
             wallet.moved(market, -left);

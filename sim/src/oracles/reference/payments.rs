@@ -5,9 +5,13 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::WalletReceipt,
     domain::{
+        admin::Actor,
         command::{Command, Verdict},
-        payments::{Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status},
-        types::{AccountId, Minor, Refusal},
+        payments::{
+            Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status,
+            StaffStep,
+        },
+        types::{AccountId, Minor, Reference, Refusal},
     },
 };
 use stakehold_raft::machine::Stamp;
@@ -17,6 +21,8 @@ use crate::oracles::{Violation, ensure};
 
 /// From this format on there are payments.
 const PAYMENTS: u16 = 11;
+/// From this one on, staff pay withdrawals, deposits are revised, and unplayed ones are counted.
+const SAFEGUARDS: u16 = 12;
 const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Clone, Debug)]
@@ -28,6 +34,13 @@ pub(super) struct Payment {
     /// The exchange has given it up.
     dropped: bool,
     seen: Vec<Observation>,
+    /// `seen` is then one observation, and further ones are ignored.
+    is_revised: bool,
+    /// When a captured deposit last changed.
+    updated: Stamp,
+    by_staff: bool,
+    claim: Option<(Actor, Reference)>,
+    is_marked_paid: bool,
 }
 
 impl Payment {
@@ -40,9 +53,9 @@ impl Payment {
             }
             Flow::Withdrawal => vec![
                 (any(|seen| seen.facts.returned), Status::Returned),
-                (completed, Status::Paid),
+                (completed || self.is_marked_paid, Status::Paid),
                 (failed, Status::Failed),
-                (self.sent.is_some() || any(|_| true), Status::Sending),
+                (self.sent.is_some() || self.claim.is_some() || any(|_| true), Status::Sending),
                 (self.awaits_approval, Status::AwaitingApproval),
             ],
         };
@@ -64,6 +77,19 @@ impl Payment {
         all().map(|(id, dispute)| (id, if is_won(id) { 0 } else { dispute.amount.0 })).collect()
     }
 
+    fn matches(&self, seen: &Observation) -> bool {
+        let call = &self.call;
+        (seen.provider, seen.flow, seen.amount, seen.currency) == (call.provider, call.flow, call.amount, call.currency)
+            && self.seen.iter().all(|earlier| earlier.provider_id == seen.provider_id)
+            && !self.by_staff
+    }
+
+    /// All that an observation can change of a captured deposit.
+    fn summary(&self) -> (Status, bool, i64, BTreeMap<&String, i64>) {
+        let has_failed = self.dropped || self.seen.iter().any(|seen| seen.facts.failed);
+        (self.status(), has_failed, self.refunded(), self.disputes())
+    }
+
     /// The sums that a deposit has had captured, refunded and charged back.
     fn deposited(&self) -> [i64; 3] {
         let captured = if self.status() == Status::Captured { self.call.amount.0 } else { 0 };
@@ -80,24 +106,58 @@ impl Payment {
 
 impl Cell {
     pub(super) fn payment(&mut self, command: &PaymentCommand) -> Result<Verdict, Refusal> {
-        if self.format < PAYMENTS {
+        let is_newer = matches!(
+            command,
+            PaymentCommand::BeginWith(..) | PaymentCommand::Revise { .. } | PaymentCommand::ByStaff { .. }
+        );
+        if self.format < if is_newer { SAFEGUARDS } else { PAYMENTS } {
             return Err(Refusal::WrongState);
         }
         let at = match command {
-            PaymentCommand::Begin(call) => return self.begin_once(call),
-            PaymentCommand::Review { account, payment, .. } => (0..self.payments.len())
+            PaymentCommand::Begin(call) => return self.begin_once(call, Handling::default()),
+            PaymentCommand::BeginWith(call, _) if call.flow == Flow::Deposit => return Err(Refusal::WrongState),
+            PaymentCommand::BeginWith(call, handling) => return self.begin_once(call, *handling),
+            PaymentCommand::Review { account, payment, .. } | PaymentCommand::ByStaff { account, payment, .. } => (0
+                ..self.payments.len())
                 .find(|at| self.number(*at) == *payment && self.payments[*at].call.id.account == *account),
             PaymentCommand::Send(id)
             | PaymentCommand::Observe(id, _)
+            | PaymentCommand::Revise { id, .. }
             | PaymentCommand::Abandon(id)
             | PaymentCommand::Missing(id) => self.payments.iter().position(|payment| payment.call.id == *id),
         };
         let at = at.ok_or(Refusal::UnknownPayment)?;
         let before = self.payments[at].clone();
-        let after = self.changed(before.clone(), command)?;
+        let mut after = self.changed(before.clone(), command)?;
+        if after.summary() != before.summary() {
+            let must_differ = self.format >= SAFEGUARDS && before.status() == Status::Captured;
+            after.updated = if must_differ { self.stamp.max(before.updated + 1) } else { self.stamp };
+        }
         self.move_payment(&before, &after)?;
+        let net = |payment: &Payment| payment.deposited().into_iter().reduce(|net, taken| net - taken).unwrap_or(0);
+        let (account, gain) = (after.call.id.account, net(&after) - net(&before));
+        let is_paid_now = after.status() == Status::Paid && before.status() != Status::Paid;
         self.payments[at] = after;
+        if gain > 0 && self.format >= SAFEGUARDS {
+            *self.unplayed.entry(account).or_default() += gain;
+        } else if gain < 0 || is_paid_now {
+            self.money_left(account);
+        }
         Ok(Verdict::Done)
+    }
+
+    /// A win plays its stake, and any other result what it loses.
+    pub(super) fn played(&mut self, account: AccountId, stake: i64, payout: i64) {
+        let played = if payout > stake { stake } else { stake - payout };
+        self.unplayed.entry(account).and_modify(|unplayed| *unplayed = (*unplayed - played).max(0));
+    }
+
+    pub(super) fn money_left(&mut self, account: AccountId) {
+        let unpaid =
+            self.payments.iter().filter(|payment| payment.call.id.account == account && !payment.is_finished());
+        let wallet = &self.wallets[&account];
+        let funds = wallet.available + wallet.in_markets() + unpaid.map(Payment::withdrawn).sum::<i64>();
+        self.unplayed.entry(account).and_modify(|unplayed| *unplayed = funds.clamp(0, *unplayed));
     }
 
     fn number(&self, at: usize) -> PaymentNumber {
@@ -112,18 +172,21 @@ impl Cell {
         }
     }
 
-    fn begin_once(&mut self, call: &NewPayment) -> Result<Verdict, Refusal> {
+    fn begin_once(&mut self, call: &NewPayment, handling: Handling) -> Result<Verdict, Refusal> {
         let account = call.id.account;
         if self.wallet_cell(account) != self.id {
             return Err(Refusal::UnknownAccount);
         }
         // A retry has another id.
         let plain = NewPayment { id: PaymentId { account, random: 0 }, ..call.clone() };
-        let command = Command::Payment(Box::new(PaymentCommand::Begin(plain)));
-        self.once_by(&command, Some(account), &call.reference, |cell| cell.begin(call))
+        let command = match handling.is_instant {
+            true => Command::Withdraw { account, amount: call.amount, reference: call.reference.clone() },
+            false => Command::Payment(Box::new(PaymentCommand::Begin(plain))),
+        };
+        self.once_by(&command, Some(account), &call.reference, |cell| cell.begin(call, handling))
     }
 
-    fn begin(&mut self, call: &NewPayment) -> Result<Verdict, Refusal> {
+    fn begin(&mut self, call: &NewPayment, handling: Handling) -> Result<Verdict, Refusal> {
         let (now, account, amount) = (self.stamp, call.id.account, call.amount.0);
         if amount <= 0 || amount > Minor::MAX_AMOUNT.0 {
             return Err(Refusal::InvalidAmount);
@@ -141,11 +204,15 @@ impl Cell {
         }
         let own = || self.payments.iter().filter(|payment| payment.call.id.account == account);
         let today = || own().filter(|payment| now - payment.created < 24 * HOUR_MS);
-        if own().filter(|payment| !payment.is_finished()).count() >= 10 || today().count() >= 100 {
+        let unfinished =
+            own().filter(|payment| !payment.is_finished() && payment.by_staff == handling.by_staff).count();
+        let begun = today().filter(|payment| !payment.by_staff).count();
+        if unfinished >= 1_000 || !handling.by_staff && (unfinished >= 10 || begun >= 100) {
             return Err(Refusal::TooManyPayments);
         }
         let is_large = today().map(Payment::withdrawn).sum::<i64>() + amount > call.approve_above.0;
-        let awaits_approval = call.flow == Flow::Withdrawal && is_large;
+        let is_unplayed = available - amount < self.unplayed.get(&account).copied().unwrap_or(0);
+        let awaits_approval = call.flow == Flow::Withdrawal && (is_large || handling.approve_unplayed && is_unplayed);
         self.payments.push(Payment {
             call: call.clone(),
             created: now,
@@ -153,6 +220,11 @@ impl Cell {
             sent: None,
             dropped: false,
             seen: vec![],
+            is_revised: false,
+            updated: now,
+            by_staff: handling.by_staff,
+            claim: None,
+            is_marked_paid: false,
         });
         let wallet = self.wallet(account)?;
         if call.flow == Flow::Withdrawal {
@@ -173,14 +245,15 @@ impl Cell {
             }
             PaymentCommand::Review { approves: true, .. } => payment.awaits_approval = false,
             PaymentCommand::Review { approves: false, .. } => {
-                let may_be_paid =
-                    !payment.seen.is_empty() || payment.sent.is_some_and(|sent| self.stamp - sent < 12 * HOUR_MS);
+                let may_be_paid = payment.claim.is_some()
+                    || !payment.seen.is_empty()
+                    || payment.sent.is_some_and(|sent| self.stamp - sent < 12 * HOUR_MS);
                 if may_be_paid && status != Status::Failed {
                     return Err(Refusal::PaymentDecided);
                 }
                 payment.dropped = true;
             }
-            PaymentCommand::Send(_) if !is_deposit && status == Status::Requested => {
+            PaymentCommand::Send(_) if !is_deposit && !payment.by_staff && status == Status::Requested => {
                 if self.wallet(account)?.owed > 0 {
                     payment.dropped = true;
                 } else {
@@ -189,18 +262,53 @@ impl Cell {
                 }
             }
             PaymentCommand::Observe(_, seen) => {
-                let call = &payment.call;
-                if (seen.provider, seen.flow, seen.amount, seen.currency)
-                    == (call.provider, call.flow, call.amount, call.currency)
-                    && payment.seen.iter().all(|earlier| earlier.provider_id == seen.provider_id)
-                    && !payment.seen.contains(seen)
-                {
+                if payment.matches(seen) && !payment.is_revised && !payment.seen.contains(seen) {
                     payment.seen.push(seen.clone());
                 }
             }
+            PaymentCommand::Revise { seen, read, .. } => {
+                if status == Status::Captured
+                    && *read == payment.updated
+                    && seen.facts.completed
+                    && payment.matches(seen)
+                {
+                    let mut only = seen.clone();
+                    only.facts.failed = payment.summary().1;
+                    for (id, dispute) in payment.seen.iter().rev().flat_map(|earlier| &earlier.facts.disputes) {
+                        only.facts.disputes.entry(id.clone()).or_insert(*dispute);
+                    }
+                    let revised = Payment { seen: vec![only], is_revised: true, ..payment.clone() };
+                    if revised.summary() != payment.summary() {
+                        return Ok(revised);
+                    }
+                }
+            }
+            PaymentCommand::ByStaff { actor, step, .. } => return self.handled(payment, *actor, step),
             PaymentCommand::Abandon(_) => payment.dropped |= is_deposit && status == Status::Requested,
             PaymentCommand::Missing(_) => payment.dropped |= status == Status::Open,
-            PaymentCommand::Begin(_) | PaymentCommand::Send(_) => {}
+            PaymentCommand::Begin(_) | PaymentCommand::BeginWith(..) | PaymentCommand::Send(_) => {}
+        }
+        Ok(payment)
+    }
+
+    fn handled(&mut self, mut payment: Payment, actor: Actor, step: &StaffStep) -> Result<Payment, Refusal> {
+        let (status, account) = (payment.status(), payment.call.id.account);
+        let is_over = status == Status::Failed || status == Status::Paid && *step != StaffStep::MarkPaid;
+        if !payment.by_staff || is_over || status == Status::AwaitingApproval {
+            return Err(Refusal::PaymentDecided);
+        }
+        match (step, payment.claim.clone()) {
+            (StaffStep::Claim(_), None) if self.wallet(account)?.owed > 0 => payment.dropped = true,
+            (StaffStep::Claim(reference), None) => {
+                self.require_no_hold(account)?;
+                payment.claim = Some((actor, reference.clone()));
+            }
+            (StaffStep::Claim(reference), Some(claim)) if claim == (actor, reference.clone()) => {}
+            (StaffStep::Release, None) => {}
+            (StaffStep::Claim(_), Some(_)) | (StaffStep::MarkPaid, None) => return Err(Refusal::NotClaimant),
+            (_, Some((holder, _))) if actor != holder && actor != Actor::Operator => return Err(Refusal::NotClaimant),
+            (StaffStep::Release, Some(_)) => payment.claim = None,
+            (StaffStep::MarkPaid, Some(_)) => payment.is_marked_paid = true,
         }
         Ok(payment)
     }
@@ -213,6 +321,7 @@ impl Cell {
         let lines = [
             ("deposit", captured),
             ("repayment", -charged_back),
+            ("repayment", -refunded),
             ("repayment", -withdrawn),
             ("reversal", refunded),
             ("reversal", charged_back),

@@ -3,12 +3,14 @@
 //! A [`Payment`] lives in its account's cell. The cell never calls the provider: its leader takes the [`Step`] that the
 //! payment's state asks for, and commits what the provider says as an [`Observation`]. The [`Facts`] of a payment only
 //! grow, and where its money belongs follows from them alone. The order and the repeats of observations therefore
-//! cannot matter, and no event ids are stored.
+//! cannot matter, and no event ids are stored. The one exception is a [revision](PaymentCommand::Revise), which proves
+//! that it is newer than the payment's state.
 //!
 //! | Kind | Statuses | Postings |
 //! |---|---|---|
 //! | Deposit | requested → open → captured or failed | provider → wallet, and back for refunds and disputes |
 //! | Withdrawal | requested → sending → paid or failed; paid → returned | wallet → payout → provider |
+//! | Withdrawal that staff pay | requested ⇄ sending → paid; requested → failed | wallet → payout → external |
 
 mod facts;
 mod payment;
@@ -25,9 +27,12 @@ pub use self::{
 };
 pub(in crate::domain) use self::{
     payment::{Holder, Payment},
-    state::Payments,
+    state::{Mark, Payments},
 };
-use crate::domain::types::{AccountId, Minor, Reference};
+use crate::domain::{
+    oversight::admin::Actor,
+    types::{AccountId, Minor, Reference},
+};
 
 /// An unpaid deposit is cancelled at the provider after this time.
 pub const DEPOSIT_OPEN_MS: u64 = 3_600_000;
@@ -37,6 +42,11 @@ pub const REPEAT_MS: u64 = 12 * 3_600_000;
 pub const UNFINISHED_MAX: usize = 10;
 /// Payments that an account may begin in 24 hours.
 pub const PER_DAY_MAX: usize = 100;
+/// Withdrawals per account that staff have yet to pay. The two limits above do not count them.
+pub(in crate::domain) const UNPAID_BY_STAFF_MAX: usize = 1_000;
+/// The provider's id of a withdrawal that staff pay. No provider's id has a space. A further [`Provider`] would make
+/// the list of payments unreadable for older clients.
+const BY_STAFF: &str = "by staff";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -133,6 +143,36 @@ pub struct Terms {
     pub instant_withdrawals: bool,
 }
 
+/// A node's settings for withdrawals that staff pay. See [`Terms`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct StaffTerms {
+    pub currency: Currency,
+    pub approve_above: Minor,
+}
+
+/// How a new withdrawal differs from that of [`PaymentCommand::Begin`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct Handling {
+    pub by_staff: bool,
+    /// The customer asked for an instant withdrawal, so a retry is the same call as that.
+    pub is_instant: bool,
+    /// It awaits approval if it needs money that came through a provider and was never bet.
+    pub approve_unplayed: bool,
+}
+
+/// What a person does with a withdrawal that staff pay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StaffStep {
+    /// Comes before the money is sent, and succeeds for one caller and reference. If the account owes money, the
+    /// withdrawal fails instead.
+    Claim(Reference),
+    /// Gives up the claim, because no money was sent.
+    Release,
+    MarkPaid,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PaymentCommand {
     /// Checks the account's limits and stores the payment. A withdrawal's money leaves the wallet at once.
@@ -148,13 +188,26 @@ pub enum PaymentCommand {
     Abandon(PaymentId),
     /// Opens a case for a payment that the provider should know and does not. An open deposit also fails.
     Missing(PaymentId),
+    /// As `Begin`, for a withdrawal.
+    #[doc(hidden)]
+    BeginWith(NewPayment, Handling),
+    /// Sets a captured deposit's refunds and disputes to those observed, even if they are lower. The sender must read
+    /// the payment first, then fetch the observation, and give the payment's `updated` as `read`. If the payment has
+    /// changed since, nothing happens. After a revision, `Observe` no longer changes the refunds and disputes.
+    #[doc(hidden)]
+    Revise { id: PaymentId, seen: Observation, read: Stamp },
+    /// Only the claim's holder, or the operator, may end a claim.
+    #[doc(hidden)]
+    ByStaff { account: AccountId, payment: PaymentNumber, actor: Actor, step: StaffStep },
 }
 
 impl PaymentCommand {
     pub fn account(&self) -> AccountId {
         match self {
-            Self::Review { account, .. } => *account,
+            Self::Review { account, .. } | Self::ByStaff { account, .. } => *account,
             Self::Begin(NewPayment { id, .. })
+            | Self::BeginWith(NewPayment { id, .. }, _)
+            | Self::Revise { id, .. }
             | Self::Send(id)
             | Self::Observe(id, _)
             | Self::Abandon(id)

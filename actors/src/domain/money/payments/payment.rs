@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    Currency, DEPOSIT_OPEN_MS, DISPUTES_MAX, Facts, Flow, NewPayment, Observation, PaymentId, PaymentKey,
+    BY_STAFF, Currency, DEPOSIT_OPEN_MS, DISPUTES_MAX, Facts, Flow, NewPayment, Observation, PaymentId, PaymentKey,
     PaymentNumber, Provider, REPEAT_MS,
 };
 use crate::domain::types::{Minor, Reference};
@@ -74,6 +74,11 @@ impl PaymentView {
     pub fn key(&self) -> PaymentKey {
         (self.created, self.number)
     }
+
+    /// Whether it is a withdrawal that staff pay. Its `provider` then has no meaning.
+    pub fn is_by_staff(&self) -> bool {
+        self.provider_id.as_deref() == Some(BY_STAFF)
+    }
 }
 
 /// The ledger account that has a withdrawal's money.
@@ -111,6 +116,15 @@ impl Payment {
             Flow::Withdrawal if self.awaits_approval => PaymentStatus::AwaitingApproval,
             Flow::Deposit | Flow::Withdrawal => PaymentStatus::Requested,
         }
+    }
+
+    #[must_use]
+    pub fn for_staff(self) -> Self {
+        Self { provider_id: Some(BY_STAFF.into()), ..self }
+    }
+
+    pub fn is_by_staff(&self) -> bool {
+        self.provider_id.as_deref() == Some(BY_STAFF)
     }
 
     /// For a withdrawal.

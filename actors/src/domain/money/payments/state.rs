@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, iter, sync::Arc};
 
+use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp, plain};
 
 use super::{Facts, NewPayment, Payment, PaymentId, PaymentKey, PaymentNumber, PaymentQuery, PaymentView, Provider};
@@ -10,7 +11,9 @@ use crate::domain::{
         buckets::{Buckets, Keyed},
         paging::Paged,
     },
-    types::{AccountId, Minor},
+    format,
+    oversight::admin::Actor,
+    types::{AccountId, Minor, Reference},
 };
 
 const STRIDE: u64 = 1024;
@@ -21,12 +24,24 @@ impl Keyed for PaymentNumber {
     }
 }
 
+/// What a payment has gained since its encoding was fixed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::domain) enum Mark {
+    /// A deposit has had a [revision](super::PaymentCommand::Revise).
+    Revised,
+    /// Who pays or has paid a withdrawal, and the reference of the claim.
+    Claimed(Actor, Reference),
+}
+
 /// Payments are kept for good, since a dispute can come months later.
 #[derive(Clone, Debug, Default)]
 pub(in crate::domain) struct Payments {
     all: Buckets<PaymentNumber, Payment>,
     /// The balance of each provider's ledger account.
     balances: [i128; Provider::ALL.len()],
+    pub marks: Buckets<PaymentNumber, Mark>,
+    /// The money that came through a provider, and was neither bet nor paid out. Never zero.
+    unplayed: Buckets<AccountId, Minor>,
     /// Oldest first. This and the next are derived, and not stored.
     by_account: Buckets<AccountId, Vec<PaymentNumber>>,
     unfinished: Arc<BTreeSet<PaymentNumber>>,
@@ -99,6 +114,18 @@ impl Payments {
         self.balances[provider as usize] += i128::from(amount.0);
     }
 
+    pub fn unplayed(&self, account: AccountId) -> Minor {
+        self.unplayed.get(&account).copied().unwrap_or_default()
+    }
+
+    pub fn set_unplayed(&mut self, account: AccountId, amount: Minor) {
+        if amount.is_positive() {
+            self.unplayed.insert(account, amount);
+        } else if self.unplayed.get(&account).is_some() {
+            self.unplayed.remove(&account);
+        }
+    }
+
     /// Newest first.
     pub fn find(&self, cell: CellId, query: &PaymentQuery) -> Paged<PaymentView, PaymentKey> {
         let candidates: Box<dyn Iterator<Item = &Payment>> = match (query.account, query.status) {
@@ -132,16 +159,20 @@ impl Payments {
         self.all.count() == 0
     }
 
-    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        iter::once(plain::write(&self.balances, Vec::new())).chain(self.all.chunks())
+    pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
+        let later = (format >= format::PAYMENT_SAFEGUARDS).then(|| self.marks.chunks().chain(self.unplayed.chunks()));
+        iter::once(plain::write(&self.balances, Vec::new())).chain(self.all.chunks()).chain(later.into_iter().flatten())
     }
 
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
         let (balances, rest) = postcard::take_from_bytes(bytes)?;
         *bytes = rest;
         let mut payments = Self { balances, ..Self::default() };
         let stored = Buckets::<PaymentNumber, Payment>::read(bytes)?;
         stored.after(None).for_each(|(_, payment)| payments.store(payment.clone()));
+        if format >= format::PAYMENT_SAFEGUARDS {
+            (payments.marks, payments.unplayed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
+        }
         Ok(payments)
     }
 }

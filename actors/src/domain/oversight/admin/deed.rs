@@ -8,7 +8,7 @@ use crate::domain::{
     format,
     money::{
         decimals::Decimals,
-        payments::{Flow, PaymentCommand},
+        payments::{Flow, Handling, PaymentCommand, StaffStep},
     },
     oversight::{
         login::{Holder, LoginAction},
@@ -166,7 +166,10 @@ impl Deed {
     /// `None` for what the provider causes.
     fn of_payment(command: &PaymentCommand) -> Option<Self> {
         let deed = match command {
-            PaymentCommand::Begin(call) => {
+            PaymentCommand::BeginWith(call, Handling { is_instant: true, .. }) => {
+                Self { amount: Some(call.amount), ..Self::new("withdraw").under(&call.reference) }
+            }
+            PaymentCommand::Begin(call) | PaymentCommand::BeginWith(call, _) => {
                 let action = if call.flow == Flow::Deposit { "begin_deposit" } else { "request_withdrawal" };
                 Self { amount: Some(call.amount), ..Self::new(action).under(&call.reference) }
             }
@@ -174,7 +177,16 @@ impl Deed {
                 let action = if *approves { "approve_withdrawal" } else { "reject_withdrawal" };
                 Self::new(action).with(format!("payment {payment}"))
             }
+            PaymentCommand::ByStaff { payment, step, .. } => {
+                let action = match step {
+                    StaffStep::Claim(_) => "claim_withdrawal",
+                    StaffStep::Release => "release_withdrawal",
+                    StaffStep::MarkPaid => "mark_withdrawal_paid",
+                };
+                Self::new(action).with(format!("payment {payment}"))
+            }
             PaymentCommand::Send(_)
+            | PaymentCommand::Revise { .. }
             | PaymentCommand::Observe(..)
             | PaymentCommand::Abandon(_)
             | PaymentCommand::Missing(_) => return None,

@@ -4,7 +4,7 @@ use stakehold_actors::{
     api::{Response, payments::PaymentRequest},
     domain::{
         paging::Paged,
-        payments::{Flow, PaymentView},
+        payments::{Flow, PaymentView, StaffStep},
     },
 };
 
@@ -12,7 +12,7 @@ use super::{ClientError, Outgoing, get, post, read, url::Url};
 use crate::protocol::json::{
     Empty,
     accounts::MoveMoney,
-    payments::{Payment, Payments, cursor, parse_cursor},
+    payments::{ClaimWithdrawal, Payment, Payments, cursor, parse_cursor},
     word,
 };
 
@@ -37,6 +37,14 @@ pub(super) fn outgoing(request: PaymentRequest) -> Outgoing {
         PaymentRequest::Review { account, payment, approves } => {
             let verb = if approves { "approve" } else { "reject" };
             post(format!("/v1/accounts/{account}/payments/{payment}/{verb}"), &Empty {}, one)
+        }
+        PaymentRequest::ByStaff { account, payment, step } => {
+            let (verb, reference) = match step {
+                StaffStep::Claim(reference) => ("claim", Some(reference)),
+                StaffStep::Release => ("release", None),
+                StaffStep::MarkPaid => ("paid", None),
+            };
+            post(format!("/v1/accounts/{account}/payments/{payment}/{verb}"), &ClaimWithdrawal { reference }, one)
         }
     }
 }

@@ -161,8 +161,8 @@ words!(LoginKind, "LOGIN" "CREDENTIALS", "A login, or a change of a password, fa
 words!(
     PaymentKind,
     "DEPOSIT" "WITHDRAWAL" "REFUND" "CHARGEBACK" "CHARGEBACK_REVERSAL" "PAYOUT_REQUEST" "PAYOUT" "PAYOUT_FAILURE"
-    "PAYOUT_RETURN",
-    "How money moved. A `WITHDRAWAL` is instant. One through a provider begins with a `PAYOUT_REQUEST`."
+    "PAYOUT_RETURN" "REFUND_REVERSAL",
+    "How money moved. A `WITHDRAWAL` is instant. One that a provider or staff pay begins with a `PAYOUT_REQUEST`."
 );
 words!(PaymentFlow, "DEPOSIT" "WITHDRAWAL", "Whether a payment brings money in or takes it out.");
 words!(

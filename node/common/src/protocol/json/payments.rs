@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 
 use super::{all, named};
 
-/// A deposit or a withdrawal through a provider.
+/// A deposit through a provider, or a withdrawal that a provider or staff pay.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct Payment {
@@ -37,11 +37,15 @@ pub struct Payment {
     pub disputed: i64,
     pub created: u64,
     pub updated: u64,
+    /// Whether staff pay this withdrawal. `provider` and `provider_id` then have no meaning.
+    #[serde(default)]
+    pub by_staff: bool,
 }
 
 impl From<PaymentView> for Payment {
     fn from(view: PaymentView) -> Self {
         Self {
+            by_staff: view.is_by_staff(),
             payment: view.number.0,
             account: view.id.account.0,
             id: view.id.to_string(),
@@ -130,12 +134,24 @@ impl Default for ClusterCurrency {
 /// The providers that take new payments.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct PaymentProviders {
-    /// If there is one, customers cannot use the instant withdrawal.
     #[schema(value_type = Option<named::Provider>)]
     pub deposits: Option<Provider>,
     #[schema(value_type = Option<named::Provider>)]
     pub withdrawals: Option<Provider>,
     pub currency: Option<String>,
+    /// Whether staff pay the withdrawals that no provider pays.
+    #[serde(default)]
+    pub staff_payouts: bool,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[doc(hidden)]
+pub struct ClaimWithdrawal {
+    /// Lets the same caller repeat the claim after a lost answer. Without it, a second claim is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::Reference>)]
+    pub reference: Option<Reference>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]

@@ -237,7 +237,7 @@ const ROWS: &[Row] = &[
     ("deposit", &[WALLET_CHANGE, PROPOSAL, &[AccountClosed, DepositLimit, Excluded]], &[APPROVAL]),
     (
         "withdraw",
-        &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, WithdrawalHeld]],
+        &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, WithdrawalHeld, TooManyPayments]],
         &[HELD, APPROVAL, FRESH],
     ),
     ("begin_deposit", &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[AccountClosed, DepositLimit, Excluded]], &[APPROVAL]),
@@ -250,6 +250,9 @@ const ROWS: &[Row] = &[
     ("payment", &[&[UnknownPayment]], &[]),
     ("approve_withdrawal", &[&[UnknownPayment, PaymentDecided, OwnProposal]], &[FRESH]),
     ("reject_withdrawal", &[&[UnknownPayment, PaymentDecided]], &[]),
+    ("claim_withdrawal", &[&[UnknownPayment, PaymentDecided, NotClaimant, AccountBlocked, WithdrawalHeld]], &[HELD]),
+    ("release_withdrawal", &[&[UnknownPayment, PaymentDecided, NotClaimant]], &[]),
+    ("mark_withdrawal_paid", &[&[UnknownPayment, PaymentDecided, NotClaimant]], &[]),
     ("payments", &[], &[]),
     ("payment_providers", &[], &[]),
     ("currency", &[], &[]),

@@ -28,12 +28,14 @@ pub(super) async fn serve(
     let source = api.payments();
     match route {
         PaymentRoute::Providers => {
-            let providers = source.map(|source| source.terms()).map(|terms| PaymentProviders {
-                deposits: Some(terms.deposits),
-                withdrawals: terms.withdrawals,
-                currency: Some(terms.currency.to_string()),
-            });
-            Ok(Reply::json(200, &providers.unwrap_or_default()))
+            let terms = source.map(|source| source.terms());
+            let providers = PaymentProviders {
+                deposits: terms.map(|terms| terms.deposits),
+                withdrawals: terms.and_then(|terms| terms.withdrawals),
+                currency: terms.map(|terms| terms.currency.to_string()),
+                staff_payouts: api.staff_payouts.get() == Some(&true),
+            };
+            Ok(Reply::json(200, &providers))
         }
         PaymentRoute::Currency => Ok(Reply::json(200, &api.currency.get().cloned().unwrap_or_default())),
         PaymentRoute::Reconcile => {

@@ -114,6 +114,8 @@ pub struct Api {
     pub(super) payments: OnceLock<Arc<dyn PaymentSource>>,
     /// Set on a real node.
     pub(crate) currency: OnceLock<ClusterCurrency>,
+    /// The setting `payments.staff_payouts`. Set on a real node.
+    pub(crate) staff_payouts: OnceLock<bool>,
     /// Set on a real node that `stakehold serve` runs.
     pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
@@ -165,6 +167,7 @@ impl Api {
             ledger_log: LogService::default(),
             payments: OnceLock::new(),
             currency: OnceLock::new(),
+            staff_payouts: OnceLock::new(),
             founder: OnceLock::new(),
             stop,
             limits,

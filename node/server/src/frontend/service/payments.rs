@@ -33,7 +33,6 @@ pub(crate) trait PaymentSource: Send + Sync + 'static {
     /// This node's latest.
     fn reconciliation(&self) -> Option<PaymentReconciliation>;
 
-    /// Must be called on the working thread.
     fn gauges(&self) -> PaymentGauges;
 }
 
@@ -46,11 +45,12 @@ pub(crate) enum WebhookError {
     Unavailable,
 }
 
+/// For the cells that this node leads: the number of payments in each unfinished status, and the longest time since one
+/// of them changed, in milliseconds. Must be called on the working thread.
+pub(crate) type Unfinished = Box<dyn Fn() -> [(PaymentStatus, u64, u64); 4] + Send + Sync>;
+
 #[derive(Debug)]
 pub(crate) struct PaymentGauges {
-    /// For the cells that this node leads: the number of payments in each unfinished status, and the longest time
-    /// since one of them changed, in milliseconds.
-    pub unfinished: [(PaymentStatus, u64, u64); 4],
     pub provider_failures: u64,
     pub webhooks_accepted: u64,
     pub webhooks_rejected: u64,

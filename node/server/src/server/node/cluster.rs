@@ -81,6 +81,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
         ("payments.approve_above", config.payments.approve_above.0.to_string()),
         ("payments.instant_withdrawals", config.payments.instant_withdrawals.to_string()),
+        ("payments.staff_payouts", config.payments.staff_payouts.to_string()),
+        ("payments.approve_unplayed", config.payments.approve_unplayed.to_string()),
         ("payments.timeout_ms", config.payments.timeout.as_millis().to_string()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),

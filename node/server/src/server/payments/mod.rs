@@ -28,7 +28,10 @@ use stakehold_actors::{
         admin::{Actor, AdminRequest},
         cases::{Finding, Rule, Subject},
         decimals::Decimals,
-        payments::{Currency, Flow, Observation, PaymentCommand, PaymentStatus, Provider, Terms, is_plain_id},
+        payments::{
+            Currency, Flow, Observation, PaymentCommand, PaymentStatus, PaymentView, Provider, StaffTerms, Terms,
+            is_plain_id,
+        },
         types::Refusal,
     },
     shell::Exchange,
@@ -53,6 +56,8 @@ use crate::{
 
 /// Verified webhooks that a node handles at once.
 const WEBHOOKS_MAX: usize = 64;
+/// Attempts to revise a deposit that keeps changing meanwhile.
+const REVISIONS_MAX: usize = 3;
 
 /// The configured providers. There is at least one.
 pub(super) struct Providers {
@@ -127,6 +132,23 @@ struct Service {
     reconciled_at: Mutex<Option<u64>>,
 }
 
+pub(super) fn staff_terms(config: &Config) -> Option<StaffTerms> {
+    let currency = Currency::new(&config.exchange_api.currency).filter(|_| config.payments.staff_payouts)?;
+    Some(StaffTerms { currency, approve_above: config.payments.approve_above })
+}
+
+/// Adds the unfinished payments to the metrics.
+pub(super) fn measure(exchange: &Arc<Exchange>, api: &Api) {
+    let (exchange, clock) = (exchange.clone(), api.clock.clone());
+    api.metrics.watch_unfinished_payments(Box::new(move || {
+        let (now, unfinished) = (clock.now_ms(), exchange.unfinished_payments());
+        PaymentStatus::UNFINISHED.map(|status| {
+            let waits = unfinished.iter().filter(|(of, _)| *of == status).map(|(_, since)| now.saturating_sub(*since));
+            (status, waits.clone().count() as u64, waits.max().unwrap_or(0))
+        })
+    }));
+}
+
 /// Starts the driver and the hourly reconciliation, and serves webhooks.
 pub(super) fn start(providers: Providers, exchange: &Arc<Exchange>, api: &Api) {
     let service = Arc::new(Service {
@@ -155,12 +177,35 @@ impl Service {
                     let own = outcome?;
                     let agrees = (own.provider, own.provider_id.as_ref(), own.flow, own.amount, own.currency)
                         == (seen.provider, Some(&seen.provider_id), seen.flow, seen.amount, seen.currency);
-                    return Ok(if agrees { Match::Agrees } else { Match::Differs });
+                    if !agrees {
+                        return Ok(Match::Differs);
+                    }
+                    return self.revise(own, seen.clone()).await.map(|()| Match::Agrees);
                 }
             }
         }
         let moves_money = seen.facts.completed || seen.flow == Flow::Withdrawal && !seen.facts.failed;
         Ok(if moves_money { Match::Unknown } else { Match::Agrees })
+    }
+
+    /// If the provider has other refunds or disputes than the deposit, either `seen` is stale or money has come back.
+    /// Only a fetch that began after `own` was read can tell.
+    async fn revise(&self, mut own: PaymentView, mut seen: Observation) -> Result<(), Error> {
+        for _ in 0..REVISIONS_MAX {
+            let agrees = (own.refunded, own.disputed) == (seen.facts.refunded, seen.facts.disputed());
+            if agrees || own.status != PaymentStatus::Captured || !self.exchange.may_revise_payments() {
+                return Ok(());
+            }
+            let Some(fresh) = self.fetch(&own).await? else { return Ok(()) };
+            seen = fresh.observation;
+            let revise = PaymentCommand::Revise { id: own.id, seen: seen.clone(), read: own.updated };
+            let revised = self.exchange.drive_payment(revise).await?;
+            if revised == own {
+                return Ok(());
+            }
+            own = revised;
+        }
+        Err(Error::Provider(own.provider, format!("keeps changing the deposit {}", own.id)))
     }
 
     /// Opens the case of a payment that only the provider knows: about the account that its id names, or else in cell
@@ -247,13 +292,8 @@ impl PaymentSource for Service {
     }
 
     fn gauges(&self) -> PaymentGauges {
-        let (now, unfinished) = (self.clock.now_ms(), self.exchange.unfinished_payments());
-        let of_status = |status| {
-            let waits = unfinished.iter().filter(|(of, _)| *of == status).map(|(_, since)| now.saturating_sub(*since));
-            (status, waits.clone().count() as u64, waits.max().unwrap_or(0))
-        };
+        let now = self.clock.now_ms();
         PaymentGauges {
-            unfinished: PaymentStatus::UNFINISHED.map(of_status),
             provider_failures: self.providers.adapters.iter().map(|adapter| adapter.connection().failures()).sum(),
             webhooks_accepted: self.webhooks_accepted.load(Relaxed),
             webhooks_rejected: self.webhooks_rejected.load(Relaxed),

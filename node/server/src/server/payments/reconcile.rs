@@ -161,7 +161,7 @@ impl Run {
             let call =
                 Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
             let Response::Payments(page) = exchange.call(call).await? else { return Err(ApiError::Unavailable.into()) };
-            for payment in page.items.iter().filter(|payment| payment.created >= since) {
+            for payment in page.items.iter().filter(|payment| payment.created >= since && !payment.is_by_staff()) {
                 self.compare_own(payment).await?;
             }
             before = page.next.filter(|(created, _)| *created >= since);

@@ -86,6 +86,33 @@ struct Dispute {
     id: String,
     amount: i64,
     status: String,
+    balance_transactions: Option<Vec<BalanceTransaction>>,
+}
+
+/// A change of the balance at Stripe, without its fee, in the currency in which the Stripe account settles.
+#[derive(Deserialize)]
+struct BalanceTransaction {
+    amount: i64,
+    currency: Option<String>,
+}
+
+impl Dispute {
+    /// What Stripe has withdrawn and not reinstated, in the charge's currency. `None` if it has moved nothing, as for an
+    /// inquiry.
+    fn withheld(&self, currency: &str) -> Option<i64> {
+        let Some(moves) = &self.balance_transactions else {
+            // An imitation of Stripe may lack the list.
+            let is_won = matches!(&*self.status, "won" | "prevented");
+            return (!self.status.starts_with("warning_")).then_some(if is_won { 0 } else { self.amount });
+        };
+        let withheld = if moves.iter().all(|one| one.currency.as_deref().is_none_or(|own| own == currency)) {
+            moves.iter().fold(0_i64, |sum, one| sum.saturating_sub(one.amount))
+        } else {
+            // The exchange rate changes between a withdrawal and its reinstatement, so only their number tells.
+            self.amount.saturating_mul(-moves.iter().map(|one| one.amount.signum()).sum::<i64>())
+        };
+        moves.iter().any(|one| one.amount != 0).then_some(withheld.max(0).min(self.amount))
+    }
 }
 
 #[derive(Deserialize)]
@@ -125,13 +152,11 @@ impl Stripe {
             if charge.disputed {
                 let query = [("payment_intent", intent.id.as_str()), ("limit", "100")];
                 let disputes: List<Dispute> = self.0.get(&["v1", "disputes"], &query).await?;
-                // An inquiry takes no money, unless it becomes a dispute.
-                let real = disputes.data.into_iter().filter(|dispute| !dispute.status.starts_with("warning_"));
-                for Dispute { id, amount, status } in real {
-                    let amount = scale.incoming(amount);
-                    facts
-                        .disputes
-                        .insert(id, payments::Dispute { amount, won: matches!(&*status, "won" | "prevented") });
+                for dispute in disputes.data {
+                    let Some(withheld) = dispute.withheld(&intent.currency) else { continue };
+                    let won = withheld == 0;
+                    let amount = scale.incoming(if won { dispute.amount } else { withheld });
+                    facts.disputes.insert(dispute.id, payments::Dispute { amount, won });
                 }
             }
         }
@@ -251,5 +276,25 @@ mod tests {
             assert_eq!((scale(code).outgoing(Minor(500)), scale(code).incoming(theirs)), (Some(theirs), Minor(500)));
         }
         assert_eq!(scale("MGA").outgoing(Minor(550)), None);
+    }
+
+    #[test]
+    fn a_dispute_withholds_what_its_balance_transactions_have_moved() {
+        let cases: [(&str, &str, &[i64], _); _] = [
+            ("warning_needs_response", "gbp", &[], None),
+            ("lost", "gbp", &[], None),
+            ("prevented", "gbp", &[-4_000], Some(4_000)),
+            ("won", "gbp", &[-4_000], Some(4_000)),
+            ("lost", "gbp", &[-4_000, 1_500], Some(2_500)),
+            ("lost", "gbp", &[-4_000, 4_000], Some(0)),
+            ("needs_response", "eur", &[-4_700], Some(4_000)),
+            ("won", "eur", &[-4_700, 4_650], Some(0)),
+        ];
+        for (status, currency, moves, withheld) in cases {
+            let moves = moves.iter().map(|&amount| BalanceTransaction { amount, currency: Some(currency.into()) });
+            let balance_transactions = Some(moves.collect());
+            let dispute = Dispute { id: "dp_1".into(), amount: 4_000, status: status.into(), balance_transactions };
+            assert_eq!(dispute.withheld("gbp"), withheld, "{status} in {currency}");
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 use clap::{Subcommand, builder::NonEmptyStringValueParser};
 use stakehold_actors::{
-    api::{AccountSummary, AccountView, Details, Request, Response, StatementLine},
+    api::{AccountSummary, AccountView, Details, Principal, Request, Response, StatementLine},
     domain::types::{AccountId, Minor, Reference},
 };
 
@@ -150,7 +150,9 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
         }
         AccountsCommand::Withdraw { account, amount, reference } => {
             let reference = session.reference(reference);
-            transfer(session, Request::Withdraw { account, amount, reference }, "Paid out").await
+            // A customer's withdrawal may still have to be paid.
+            let verb = if matches!(session.principal, Some(Principal::Account(_))) { "Withdrew" } else { "Paid out" };
+            transfer(session, Request::Withdraw { account, amount, reference }, verb).await
         }
         AccountsCommand::Cleared(args) => cleared::run(session, args).await,
         AccountsCommand::Login(command) => logins::run(session, command).await,

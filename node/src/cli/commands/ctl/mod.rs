@@ -229,7 +229,7 @@ pub enum CtlCommand {
     /// Cases of suspected fraud: review them, and end their holds.
     #[command(subcommand, visible_alias = "case")]
     Cases(cases::CasesCommand),
-    /// Deposits and withdrawals through a payment provider: approve them, and reconcile.
+    /// Deposits and withdrawals: approve them, pay them, and reconcile with the provider.
     #[command(subcommand, visible_alias = "payment")]
     Payments(payments::PaymentsCommand),
     /// The signed ledger log: checkpoints, receipts and exports.

@@ -7,7 +7,7 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Principal, Request, Response, payments::PaymentRequest},
     domain::{
-        payments::{Flow, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView},
+        payments::{Flow, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep},
         types::{AccountId, Minor, Reference},
     },
 };
@@ -28,7 +28,7 @@ const POLL_PAUSE: Duration = Duration::from_secs(1);
 pub enum PaymentsCommand {
     /// Begin a deposit through the provider, and print where to pay it.
     Deposit(NewPayment),
-    /// Request a withdrawal through the provider.
+    /// Request a withdrawal, which the provider or staff pay.
     Withdraw(NewPayment),
     /// List payments, newest first.
     List {
@@ -51,6 +51,18 @@ pub enum PaymentsCommand {
     Approve(Which),
     /// Return a withdrawal to its wallet, if it is unsent or the provider has not acknowledged it for 12 hours.
     Reject(Which),
+    /// Take on a withdrawal that staff pay. Send the money only after this has succeeded.
+    Claim {
+        #[command(flatten)]
+        which: Which,
+        /// Lets you repeat the claim after a lost answer. Without it, a second claim is refused.
+        #[arg(long, value_parser = parse::reference)]
+        reference: Option<Reference>,
+    },
+    /// Give up the claim on a withdrawal whose money was not sent.
+    Release(Which),
+    /// Record that the money of a claimed withdrawal was sent.
+    Paid(Which),
     /// Compare the payments with the providers' records. Exits with 1 if they differ, or a provider does not answer.
     Reconcile {
         /// How far back to compare, up to 400. Defaults to 2.
@@ -99,6 +111,8 @@ pub async fn run(session: &Session<'_>, command: PaymentsCommand) -> Result<Outp
         payment: PaymentNumber(payment),
         approves,
     };
+    let by_staff =
+        |Which { account, payment }, step| PaymentRequest::ByStaff { account, payment: PaymentNumber(payment), step };
     let request = match command {
         PaymentsCommand::Deposit(new) => begin(new, Flow::Deposit),
         PaymentsCommand::Withdraw(new) => begin(new, Flow::Withdrawal),
@@ -111,6 +125,9 @@ pub async fn run(session: &Session<'_>, command: PaymentsCommand) -> Result<Outp
         }
         PaymentsCommand::Approve(which) => review(which, true),
         PaymentsCommand::Reject(which) => review(which, false),
+        PaymentsCommand::Claim { which, reference } => by_staff(which, StaffStep::Claim(session.reference(reference))),
+        PaymentsCommand::Release(which) => by_staff(which, StaffStep::Release),
+        PaymentsCommand::Paid(which) => by_staff(which, StaffStep::MarkPaid),
         PaymentsCommand::Reconcile { days } => return reconcile(session, days).await,
     };
     let response = session.call(Request::Payment(request)).await?;
@@ -134,10 +151,14 @@ fn list(payments: &[PaymentView], next: Option<PaymentKey>) -> String {
             show::word(payment.status),
             payment.amount.to_string(),
             unless_zero(payment.refunded + payment.disputed).unwrap_or_default(),
-            payment.provider.name().into(),
+            payer(payment),
         ]);
     }
     show::page(&table, "payments", "--cursor", next.map(cursor).as_ref())
+}
+
+fn payer(payment: &PaymentView) -> String {
+    if payment.is_by_staff() { "staff" } else { payment.provider.name() }.into()
 }
 
 fn unless_zero(amount: Minor) -> Option<String> {
@@ -154,9 +175,9 @@ fn describe(payment: &PaymentView) -> String {
         ("Refunded", unless_zero(payment.refunded)),
         ("Disputed", unless_zero(payment.disputed)),
         ("Checkout", payment.checkout.clone()),
-        ("Provider", Some(payment.provider.name().into())),
+        ("Provider", Some(payer(payment))),
         ("Id", Some(payment.id.to_string())),
-        ("Provider's id", payment.provider_id.clone()),
+        ("Provider's id", payment.provider_id.clone().filter(|_| !payment.is_by_staff())),
         ("Reference", Some(payment.reference.as_str().into())),
         ("Created", Some(show::time(payment.created))),
         ("Changed", Some(show::time(payment.updated))),

@@ -44,6 +44,9 @@ impl Node {
             self.refused += 1;
             return problem(503, "UNAVAILABLE");
         }
+        if request.starts_with("GET /v1/currency") {
+            return problem(404, "NOT_FOUND");
+        }
         self.cases.extend(serde_json::from_slice(body).ok());
         let Some((_, cursor)) = request.split_once("&cursor=") else { return whole(200, json!({})) };
         let head = "HTTP/1.1 200 OK\r\nstakehold-cluster: ab\r\nstakehold-cells: 2\r\nstakehold-cursor";

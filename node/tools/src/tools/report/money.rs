@@ -47,7 +47,7 @@ impl Table for Payments {
         }
         let Payment { account, kind, amount, reference } = entry.data()?;
         let (deposit, withdrawal) = match kind {
-            PaymentKind::Deposit | PaymentKind::ChargebackReversal => (amount, 0),
+            PaymentKind::Deposit | PaymentKind::ChargebackReversal | PaymentKind::RefundReversal => (amount, 0),
             PaymentKind::Refund | PaymentKind::Chargeback => (-amount, 0),
             PaymentKind::Withdrawal | PaymentKind::Payout => (0, amount),
             PaymentKind::PayoutReturn => (0, -amount),

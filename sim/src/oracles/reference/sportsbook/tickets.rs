@@ -309,6 +309,7 @@ impl Cell {
                 self.hold_stake(&mut slip, false);
                 self.book.result += slip.ticket.stake.0;
                 self.move_money(&slip.ticket, "settle", paid);
+                self.played(slip.ticket.account, slip.ticket.stake.0, paid.0);
             } else if change.is_positive() {
                 self.move_money(&slip.ticket, "correct", change);
             } else if change.is_negative() {

@@ -4,7 +4,7 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        payments::{Flow, PaymentNumber, PaymentQuery, Provider},
+        payments::{Flow, PaymentNumber, PaymentQuery, Provider, StaffStep},
         types::AccountId,
     },
 };
@@ -16,8 +16,8 @@ use crate::protocol::{
         accounts::MoveMoney,
         lenient,
         payments::{
-            ClusterCurrency, LatestReconciliation, Payment, PaymentProviders, PaymentReconciliation, Payments,
-            ReconcilePayments, WebhookEvent, parse_cursor,
+            ClaimWithdrawal, ClusterCurrency, LatestReconciliation, Payment, PaymentProviders, PaymentReconciliation,
+            Payments, ReconcilePayments, WebhookEvent, parse_cursor,
         },
     },
     problem::Problem,
@@ -57,6 +57,10 @@ fn review(input: &Input<'_>, approves: bool) -> Result<Request, Problem> {
     Ok(Request::Payment(PaymentRequest::Review { account: input.account()?, payment: number(input)?, approves }))
 }
 
+fn by_staff(input: &Input<'_>, step: StaffStep) -> Result<Request, Problem> {
+    Ok(Request::Payment(PaymentRequest::ByStaff { account: input.account()?, payment: number(input)?, step }))
+}
+
 const fn special(
     method: Method,
     path: &'static str,
@@ -81,7 +85,7 @@ pub(super) const WITHDRAW: Route = call(
     Method::POST,
     "/v1/accounts/{account}/payments/withdrawals",
     "request_withdrawal",
-    "Take money out of the wallet, for the payment provider to pay out",
+    "Take money out of the wallet, for the payment provider or staff to pay out",
     |input| begin(input, Flow::Withdrawal),
 )
 .body::<MoveMoney>()
@@ -120,6 +124,39 @@ pub(super) const REJECT: Route = call(
     "reject_withdrawal",
     "Return a withdrawal to its wallet, if it is unsent or the provider has not acknowledged it for 12 hours",
     |input| review(input, false),
+)
+.operator()
+.body::<Empty>()
+.answer::<Payment>();
+
+pub(super) const CLAIM: Route = call(
+    Method::POST,
+    "/v1/accounts/{account}/payments/{payment}/claim",
+    "claim_withdrawal",
+    "Take on a withdrawal that staff pay. Send the money only after this has succeeded",
+    |input| by_staff(input, StaffStep::Claim(input.reference(input.json::<ClaimWithdrawal>()?.reference))),
+)
+.operator()
+.body::<ClaimWithdrawal>()
+.answer::<Payment>();
+
+pub(super) const RELEASE: Route = call(
+    Method::POST,
+    "/v1/accounts/{account}/payments/{payment}/release",
+    "release_withdrawal",
+    "Give up the claim on a withdrawal whose money was not sent",
+    |input| input.json().and_then(|Empty {}| by_staff(input, StaffStep::Release)),
+)
+.operator()
+.body::<Empty>()
+.answer::<Payment>();
+
+pub(super) const MARK_PAID: Route = call(
+    Method::POST,
+    "/v1/accounts/{account}/payments/{payment}/paid",
+    "mark_withdrawal_paid",
+    "Record that the money of a claimed withdrawal was sent",
+    |input| input.json().and_then(|Empty {}| by_staff(input, StaffStep::MarkPaid)),
 )
 .operator()
 .body::<Empty>()

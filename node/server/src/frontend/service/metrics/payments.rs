@@ -8,15 +8,21 @@ use std::{
 use prometheus_client::{metrics::MetricType, registry::Unit};
 
 use super::{Encoder, Metrics, signed};
-use crate::{frontend::service::payments::PaymentSource, protocol::json::word};
+use crate::{
+    frontend::service::payments::{PaymentSource, Unfinished},
+    protocol::json::word,
+};
 
 #[derive(Default)]
-pub(super) struct PaymentMetrics(OnceLock<Arc<dyn PaymentSource>>);
+pub(super) struct PaymentMetrics {
+    unfinished: OnceLock<Unfinished>,
+    providers: OnceLock<Arc<dyn PaymentSource>>,
+}
 
 impl PaymentMetrics {
     pub(super) fn encode(&self, to: &mut Encoder<'_>) -> fmt::Result {
-        let Some(gauges) = self.0.get().map(|source| source.gauges()) else { return Ok(()) };
-        let rows = gauges.unfinished.map(|(status, count, ms)| ([("status", word(status).to_lowercase())], count, ms));
+        let Some(unfinished) = self.unfinished.get() else { return Ok(()) };
+        let rows = unfinished().map(|(status, count, ms)| ([("status", word(status).to_lowercase())], count, ms));
         let help = "Unfinished payments in the cells that this node leads";
         to.family("payments_unfinished", help, MetricType::Gauge, None, &|encoder| {
             rows.iter().try_for_each(|(labels, count, _)| encoder.encode_family(labels)?.encode_gauge(&signed(*count)))
@@ -25,6 +31,7 @@ impl PaymentMetrics {
         to.family("payment_wait", help, MetricType::Gauge, Some(&Unit::Seconds), &|encoder| {
             rows.iter().try_for_each(|(labels, _, ms)| encoder.encode_family(labels)?.encode_gauge(&signed(ms / 1_000)))
         })?;
+        let Some(gauges) = self.providers.get().map(|source| source.gauges()) else { return Ok(()) };
         let help = "Requests to a payment provider without a usable answer";
         to.counter("payment_provider_failures", help, gauges.provider_failures)?;
         to.counter("payment_webhooks_accepted", "Webhooks with a valid signature", gauges.webhooks_accepted)?;
@@ -39,6 +46,10 @@ impl PaymentMetrics {
 
 impl Metrics {
     pub(in crate::frontend::service) fn watch_payments(&self, source: &Arc<dyn PaymentSource>) {
-        self.counts.payments.0.get_or_init(|| source.clone());
+        self.counts.payments.providers.get_or_init(|| source.clone());
+    }
+
+    pub(crate) fn watch_unfinished_payments(&self, unfinished: Unfinished) {
+        self.counts.payments.unfinished.get_or_init(|| unfinished);
     }
 }

@@ -95,6 +95,7 @@ impl From<Refusal> for Failure {
             | R::NoProvider
             | R::TooManyPayments
             | R::PaymentDecided
+            | R::NotClaimant
             | R::DepositLimit
             | R::CoolingOff
             | R::NoPendingIncrease
