@@ -42,6 +42,7 @@ use crate::domain::{
     ordering::{
         batch::{Amendments, Batch, BatchOutcome},
         cash_out::{CashOut, CashedOut, Quote},
+        delay::DelayRules,
         order_details::{OrderDetail, OrderFacts, OrderRefs},
         starting_price::StartingPrices,
     },
@@ -418,6 +419,14 @@ pub enum Request {
     /// Returns [`Response::Sportsbook`].
     Sportsbook(Box<sportsbook::BookRequest>),
     Payment(PaymentRequest),
+    /// This and the next return [`Response::DelayRules`].
+    GetDelayRules {
+        market: MarketId,
+    },
+    SetDelayRules {
+        market: MarketId,
+        rules: DelayRules,
+    },
 }
 
 impl Request {
@@ -509,6 +518,7 @@ pub enum Response {
     Sportsbook(Box<sportsbook::BookResponse>),
     Payment(Box<PaymentView>),
     Payments(Paged<PaymentView, PaymentKey>),
+    DelayRules(DelayRules),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

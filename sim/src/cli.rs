@@ -17,6 +17,7 @@ mod plan_source;
 mod pool;
 mod progress;
 mod replay;
+mod rob;
 mod run;
 mod shrink;
 mod step;
@@ -90,6 +91,8 @@ enum Command {
     Corpus(corpus::CorpusArgs),
     /// Test the exchange rules and the protocol between cells on an ideal log.
     Core(core::CoreArgs),
+    /// Search for customers' moves that take the house's money without risk.
+    Rob(rob::RobArgs),
     /// Test one node's log and snapshots on a faulty disk.
     Disk(disk::DiskArgs),
     /// Run many seeds, on all cores.
@@ -140,6 +143,7 @@ pub fn main() -> ExitCode {
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Corpus(args) => corpus::corpus(&args),
         Command::Core(args) => core::core(&args),
+        Command::Rob(args) => rob::rob(&args),
         Command::Disk(args) => disk::disk(&args),
         Command::Swarm(args) => swarm::swarm(&args),
         Command::Watch(args) => watch::watch(&args),

@@ -8,6 +8,7 @@
 mod approvals;
 mod catalogue;
 mod clients;
+mod delays;
 mod logins;
 mod operator;
 mod payments;
@@ -157,7 +158,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         let paying = Run { has_payments: true, ..Run::new(rng::of(seed, &[PAYMENTS]), watch) };
         episode.add(paying.run(seed, steps / 2)?);
     }
-    sportsbook::episode(seed, steps, watch, episode)
+    sportsbook::episode(seed, steps, watch, delays::episode(seed, steps, watch, episode)?)
 }
 
 #[derive(Debug)]
@@ -171,6 +172,8 @@ struct Run {
     has_catalogue: bool,
     has_products: bool,
     has_tickets: bool,
+    /// New markets have a firm delay, and soon turn in-play.
+    has_delays: bool,
     has_payments: bool,
     outside: payments::Outside,
     world: World,
@@ -251,6 +254,7 @@ impl Run {
             has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
             has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
             has_tickets: false,
+            has_delays: false,
             has_payments: false,
             outside: payments::Outside::default(),
             rng,
@@ -300,6 +304,9 @@ impl Run {
         }
         if self.has_products {
             self.trade_products();
+        }
+        if self.has_delays {
+            self.change_delays();
         }
         if self.has_tickets {
             self.trade_tickets();

@@ -3,6 +3,7 @@
 //! - Levels: [`disk`], [`core`] and [`cluster`]. Start reading at [`cluster::run`].
 //! - Input: [`generate`] turns a seed into a [`plan`]; the [`corpus`] holds regression plans.
 //! - Checks: [`oracles`], [`linear`] and [`marks`]. The [`museum`] tests them with the mutants of the [`overlay`].
+//! - `rob` searches for ways in which customers can take the house's money.
 //! - Debugging: [`trace`], [`shrink`], [`explain`] and [`timeline`].
 //!
 //! The node does not depend on this crate. The simulator's hooks in the node are in [`stakehold_raft::points`], and are
@@ -31,6 +32,7 @@ pub mod oracles;
 mod overlay;
 pub mod plan;
 pub mod rng;
+mod rob;
 mod sealing;
 pub mod shrink;
 #[cfg(test)]

@@ -23,7 +23,10 @@ use std::{any::Any, collections::BTreeMap};
 
 use stakehold_actors::{
     api::AuditView,
-    domain::{command::Effect, records::FillKind},
+    domain::{
+        command::{Effect, OrderKey},
+        records::FillKind,
+    },
 };
 use stakehold_raft::{CellId, Cells};
 
@@ -108,6 +111,7 @@ pub struct Oracles {
     tickets: tickets::Census,
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
+    delayed: BTreeMap<(OrderKey, u64), facts::Delayed>,
     counts: Tally,
 }
 
@@ -125,6 +129,7 @@ impl Oracles {
             exchange: Some(Exchange::new(cells)),
             tickets: tickets::Census::default(),
             until_deep: BTreeMap::new(),
+            delayed: BTreeMap::new(),
             counts: Tally::default(),
         }
     }
@@ -142,6 +147,7 @@ impl Oracles {
     pub fn entry(&mut self, books: &Books, entry: &Entry<'_>) -> Result<(), Violation> {
         let traffic = self.streams.entry(books, entry)?;
         let mut facts = Facts::new(entry, traffic);
+        facts.follow_delays(&mut self.delayed);
         self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;

@@ -65,6 +65,7 @@ impl Guards {
             | R::Depth { .. }
             | R::PriceHistory { .. }
             | R::Trades { .. }
+            | R::GetDelayRules { .. }
             | R::StartingPrices { .. } => Self::read(Roles::ALL),
 
             R::GetAccount { .. }
@@ -107,6 +108,7 @@ impl Guards {
             | R::SuspendMarket { .. }
             | R::TurnInPlay { .. }
             | R::Reconcile { .. }
+            | R::SetDelayRules { .. }
             | R::RemoveRunner { .. } => Self::act(TRADER),
             R::Settle { .. } | R::Resettle { .. } | R::Finalise { .. } => Self::payout(TRADER, Scope::Trade),
 
@@ -131,7 +133,9 @@ impl Guards {
             R::Sportsbook(request) => match **request {
                 BookRequest::Odds { .. } | BookRequest::AllOdds { .. } => Self::read(Roles::ALL),
                 BookRequest::Ticket { .. } | BookRequest::Tickets { .. } => Self::read(ACCOUNT_READERS),
-                BookRequest::Offer { .. } | BookRequest::House => Self::read(Roles::of(&[Trader, Risk, Auditor])),
+                BookRequest::Offer { .. } | BookRequest::Withheld { .. } | BookRequest::House => {
+                    Self::read(Roles::of(&[Trader, Risk, Auditor]))
+                }
                 BookRequest::Place(_) => Self::TRADE,
                 BookRequest::SetOdds { .. } | BookRequest::SetOffer { .. } => Self::act(TRADER),
                 BookRequest::SetTerms(_) => Self::act(RISK),

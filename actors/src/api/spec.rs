@@ -186,7 +186,10 @@ impl Request {
             Self::GetFunds { account } => (Cluster, Owner(account), Read, Idempotent, None, HEAVY_COST),
             Self::AwaitCredits { account, market } => (Market(market), Owner(account), Read, Idempotent, None, 1),
             Self::Reconcile { market } => (Market(market), Operator, Write, Idempotent, None, 1),
-            Self::StartingPrices { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
+            Self::StartingPrices { market } | Self::GetDelayRules { market } => {
+                (Market(market), AnyAccount, Read, Idempotent, None, 1)
+            }
+            Self::SetDelayRules { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
             Self::GetProtection { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
             Self::Protect { account, .. } => (Account(account), Owner(account), Write, Overwrites, None, HEAVY_COST),
             Self::CashOut(ref call) => {
@@ -258,6 +261,8 @@ impl Request {
             | Self::AwaitCredits { .. }
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
+            | Self::GetDelayRules { .. }
+            | Self::SetDelayRules { .. }
             | Self::QuoteCashOut { .. }
             | Self::GetProtection { .. }
             | Self::Protect { .. }

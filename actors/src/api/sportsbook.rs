@@ -7,7 +7,9 @@ use crate::domain::{
     containers::paging::{Paged, ROWS_MAX},
     listing::validation::{InvalidField, within},
     ordering::batch::BatchRefusal,
-    sportsbook::{FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketId, TicketRequest},
+    sportsbook::{
+        FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketId, TicketRequest, Withheld,
+    },
     types::{AccountId, MarketId, Reference},
 };
 
@@ -55,6 +57,10 @@ pub enum BookRequest {
         after: Option<MarketId>,
         limit: u32,
     },
+    /// Returns [`BookResponse::Withheld`].
+    Withheld {
+        market: MarketId,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +74,8 @@ pub enum BookResponse {
     /// The totals are the sum over all cells.
     House(HouseTerms, HouseTotals),
     AllOdds(Paged<OddsView, MarketId>),
+    /// Why the offer takes fewer bets than it names, if it does.
+    Withheld(Option<Withheld>),
 }
 
 impl BookRequest {
@@ -88,7 +96,7 @@ impl BookRequest {
             }
             Self::Odds { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
             Self::SetOdds { market, .. } => (Market(market), Operator, Write, Idempotent, None, 1),
-            Self::Offer { market } => (Market(market), Operator, Read, Idempotent, None, 1),
+            Self::Offer { market } | Self::Withheld { market } => (Market(market), Operator, Read, Idempotent, None, 1),
             Self::SetOffer { market, offer: None } => (Market(market), Operator, ReducesRisk, Overwrites, None, 1),
             Self::SetOffer { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
             Self::House => (Cluster, Operator, Read, Idempotent, None, HEAVY_COST),
@@ -108,7 +116,9 @@ impl BookRequest {
             Self::SetOdds { odds, .. } => odds.validate(),
             Self::SetOffer { offer, .. } => offer.iter().try_for_each(Offer::validate),
             Self::SetTerms(terms) => terms.validate(),
-            Self::Ticket { .. } | Self::Odds { .. } | Self::Offer { .. } | Self::House => Ok(()),
+            Self::Ticket { .. } | Self::Odds { .. } | Self::Offer { .. } | Self::Withheld { .. } | Self::House => {
+                Ok(())
+            }
         }
     }
 }

@@ -3,12 +3,14 @@
 use super::{ApiError, Request, payments::PaymentRequest};
 use crate::domain::{
     containers::paging::{PAGE_MAX, ROWS_MAX},
-    listing::validation::{InvalidField, require, within},
+    listing::validation::{InvalidField, entries, require, within},
+    market::RUNNERS_MAX,
     ordering::{
         batch::{CHANGES_MAX, check_count},
         cash_out::check_share,
     },
     reads::market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
+    types::MarketResult::FinishingOrder,
 };
 
 impl Request {
@@ -19,6 +21,10 @@ impl Request {
     pub fn validate(&self) -> Result<(), InvalidField> {
         match self {
             Self::CreateMarketWith { definition, options, .. } => options.validate(definition),
+            Self::Settle { result: FinishingOrder(order), .. }
+            | Self::Resettle { result: FinishingOrder(order), .. } => {
+                entries("order", order.iter().map(|tied| tied.len().max(1)).sum(), RUNNERS_MAX)
+            }
             Self::PlaceBatch(batch) => batch.validate(),
             Self::CashOut(call) => check_share(call.share_bp),
             Self::QuoteCashOut { share_bp, .. } => check_share(*share_bp),
@@ -77,6 +83,8 @@ impl Request {
             | Self::AwaitCredits { .. }
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
+            | Self::GetDelayRules { .. }
+            | Self::SetDelayRules { .. }
             | Self::GetProtection { .. }
             | Self::ListMarkets
             | Self::Status

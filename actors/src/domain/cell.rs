@@ -2,7 +2,7 @@
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
 //! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`.
-//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `lifecycle`, `settle`.
+//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
@@ -28,6 +28,7 @@ mod cash_out;
 mod catalogue;
 mod cleared;
 mod dedup;
+mod delay;
 mod filed_reads;
 mod filing;
 mod fund;
@@ -134,6 +135,8 @@ use super::{
 ///    cell, which forwards the order with the money.
 /// 4. Wait for [`Effect::OrderDecided`] from the market's cell. On [`Effect::OrderPending`] or [`Verdict::NeedsFunds`],
 ///    fund the shortfall.
+///
+/// A [firm delay](super::ordering::delay) is not waited for in step 1. The cell serves it before the verdict in step 4.
 ///
 /// Proposals can be repeated: the order's reference gets one verdict, and surplus funding is returned. Once the
 /// market is [sealed](Cell::is_sealed), these steps give `MARKET_FINAL`, and [`Cell::search_answers`] has the verdict.
@@ -351,12 +354,22 @@ impl Cell {
             Command::Fund(fund) => self.fund(ctx, fund),
             Command::Heartbeat { account, timeout_ms } => self.heartbeat(ctx, account, timeout_ms),
             Command::CancelEverywhere { account } => self.cancel_everywhere(ctx, account),
-            Command::CreateMarket { definition, reference } => {
-                self.create_market(ctx, *definition, &MarketOptions::default(), NonRunners::Uncovered, &reference)
-            }
+            Command::CreateMarket { definition, reference } => self.create_market(
+                ctx,
+                *definition,
+                &MarketOptions::default(),
+                NonRunners::Uncovered,
+                false,
+                &reference,
+            ),
             Command::CreateMarketWith { definition, options, default_non_runners, reference } => {
-                self.create_market(ctx, *definition, &options, default_non_runners, &reference)
+                self.create_market(ctx, *definition, &options, default_non_runners, false, &reference)
             }
+            Command::CreateFirmMarket { definition, options, default_non_runners, reference } => {
+                self.require_delay_rules()?;
+                self.create_market(ctx, *definition, &options, default_non_runners, true, &reference)
+            }
+            Command::SetDelayRules { market, rules } => self.set_delay_rules(ctx, market, rules),
             Command::PutEvent { event, reference } => self.put_event(ctx.stamp, event, &reference),
             Command::UpdateMarket { market, update, reference } => self.update_market(ctx, market, *update, &reference),
             Command::Open { market } => self.require_no_proposal(market).and_then(|()| self.open(ctx, market)),
@@ -426,6 +439,10 @@ impl Cell {
         }
         if self.format < format::FILED_WHEN_SETTLED && format >= format::FILED_WHEN_SETTLED {
             self.backfill_sealing(stamp);
+        }
+        if self.format < format::MARKET_SAFEGUARDS && format >= format::MARKET_SAFEGUARDS {
+            self.markets.iter_mut().for_each(|slot| Arc::make_mut(&mut slot.market).supplement_old());
+            self.date_ceilings();
         }
         let had_journal = self.has_journal();
         self.format = self.format.max(format);
@@ -543,6 +560,7 @@ impl Machine for Cell {
                 Deadline::Approval(approval) => cell.approval_due(ctx, approval),
                 Deadline::Ticket(ticket) => cell.ticket_due(ctx, ticket),
                 Deadline::TicketStep => cell.ticket_step(ctx),
+                Deadline::Delay(market) => cell.end_delays(ctx, market),
             });
         }
     }

@@ -20,6 +20,7 @@ use super::{
     ordering::{
         batch::{Amendments, Batch},
         cash_out::CashOut,
+        delay::DelayRules,
         order_details::OrderRefs,
     },
     oversight::{
@@ -397,6 +398,18 @@ pub enum Command {
     Sportsbook(Box<BookCommand>),
     /// Goes to the account's cell. Before format 11, this gives `WRONG_STATE`.
     Payment(Box<PaymentCommand>),
+    /// As [`Command::CreateMarketWith`], for a market with a [firm delay](DelayRules::firm). Before format 12, this and
+    /// `SetDelayRules` give `WRONG_STATE`.
+    CreateFirmMarket {
+        definition: Box<MarketDefinition>,
+        options: MarketOptions,
+        default_non_runners: NonRunners,
+        reference: Reference,
+    },
+    SetDelayRules {
+        market: MarketId,
+        rules: DelayRules,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -464,6 +477,8 @@ pub enum Verdict {
     Case(Box<Case>),
     /// For [`BookCommand::Place`]. [`Cell::ticket`](super::cell::Cell::ticket) has its state.
     Ticket(TicketId),
+    /// For `Execute`: the instruction waits in a firm delay until this time. [`Effect::OrderDecided`] follows.
+    Delayed(Stamp),
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.
@@ -593,6 +608,12 @@ pub enum Effect {
     Audited(AuditPart),
     /// A market's version rose. The next effect is the [`Effect::Market`] with the same sequence.
     Redefined(Box<MarketState>),
+    /// An instruction has its money, and waits in a firm delay until `due`. Emitted again for each retry.
+    OrderDelayed {
+        key: OrderKey,
+        content: u64,
+        due: Stamp,
+    },
 }
 
 /// A cell's part of the cut: the parts of all cells add up to zero.

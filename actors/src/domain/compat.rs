@@ -9,7 +9,7 @@ pub use super::{
     containers::{buckets, packed, paging},
     listing::{catalogue, events, filters, options, validation},
     money::{ledger, payments, wallet},
-    ordering::{batch, cash_out, deadlines, funding, order_details, starting_price},
+    ordering::{batch, cash_out, deadlines, delay, funding, order_details, starting_price},
     oversight::{admin, cases, ledger_log, login, protection},
     reads::{cleared, market_data, views},
     retries::{content, references},

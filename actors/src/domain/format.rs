@@ -112,5 +112,15 @@ pub const PAYMENT_SAFEGUARDS: u16 = 12;
 #[doc(hidden)]
 pub const OVERSIGHT_SAFEGUARDS: u16 = 12;
 
+/// A market has [delay rules](super::ordering::delay), remembers a start that it missed, and takes a finishing order. A new
+/// covered market has the smaller [reserve](super::trading::reserve).
+#[doc(hidden)]
+pub const MARKET_SAFEGUARDS: u16 = 12;
+
+/// The [sportsbook](super::sportsbook) quotes no sure profit and has standard each-way terms, and a ticket reserves its
+/// legs before its bet delay.
+#[doc(hidden)]
+pub const BOOK_SAFEGUARDS: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

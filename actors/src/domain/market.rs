@@ -8,6 +8,7 @@ mod cash_out;
 mod changes;
 mod check;
 mod chunks;
+mod delay;
 mod details;
 mod extension;
 mod fills;
@@ -32,6 +33,7 @@ mod route;
 mod screens;
 mod settle;
 mod sp_orders;
+mod supplement;
 mod trades;
 mod unmatched;
 mod views;
@@ -41,7 +43,6 @@ mod tests;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-pub(crate) use self::cash_out::Trial;
 use self::{
     accounts::Accounts,
     chunks::Chunks,
@@ -50,7 +51,9 @@ use self::{
     lookups::Lookups,
     orders::{Account, Order, Runner},
     settle::Settlement,
+    supplement::Supplement,
 };
+pub(crate) use self::{cash_out::Trial, delay::Delayed};
 pub use self::{
     changes::{Changes, MarketAccount, PlaceError, Posting},
     forecast::Forecast,
@@ -66,7 +69,7 @@ use super::{
 
 /// A betting market: one order book per runner, and each account's orders, positions and margin.
 ///
-/// A market is a pure state machine. Wallets, debt, deduplication, deadlines and waiting out the bet delay are its
+/// A market is a pure state machine. Wallets, debt, deduplication, deadlines and timing the bet delay are its
 /// callers' concern.
 ///
 /// # Methods
@@ -121,11 +124,13 @@ pub struct Market {
     settlement: Settlement,
     #[serde(skip)]
     lookups: Lookups,
-    /// The cell's snapshot stores this and the next field separately, because the market's encoding is fixed.
+    /// The cell's snapshot stores this and the next fields separately, because the market's encoding is fixed.
     #[serde(skip)]
     non_runners: NonRunners,
     #[serde(skip)]
     extension: Extension,
+    #[serde(skip)]
+    supplement: Supplement,
 }
 
 /// Mirrors the fields of [`Market`], so that deserialising can rebuild the lookups afterwards.
@@ -153,6 +158,8 @@ struct MarketFields {
     non_runners: NonRunners,
     #[serde(skip)]
     extension: Extension,
+    #[serde(skip)]
+    supplement: Supplement,
 }
 
 impl<'de> Deserialize<'de> for Market {
@@ -202,6 +209,7 @@ impl Market {
             lookups: Lookups::default(),
             non_runners: NonRunners::default(),
             extension: Extension::default(),
+            supplement: Supplement::default(),
             definition,
         })
     }

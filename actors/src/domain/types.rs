@@ -362,6 +362,12 @@ pub enum Refusal {
     TooManyPayments,
     PaymentDecided,
     NotClaimant,
+    /// The market's [delay rules](super::ordering::delay::DelayRules) rule out fill-or-kill in play.
+    FillOrKillNotAllowed,
+    /// A cash-out and another instruction of its account would be in a firm delay together.
+    CashOutPending,
+    /// The market has had legs on standard each-way terms, and the result does not name every place.
+    FinishingOrderRequired,
 }
 
 impl Refusal {
@@ -461,12 +467,21 @@ impl Refusal {
             Refusal::PaymentDecided => {
                 "This payment is not a withdrawal that can be approved, claimed or rejected now."
             }
+            Refusal::FillOrKillNotAllowed => "This market takes no fill-or-kill orders or cash-outs in play.",
+            Refusal::CashOutPending => {
+                "A cash-out cannot share a bet delay with your other bets in this market; try again after it."
+            }
+            Refusal::FinishingOrderRequired => {
+                "Each-way tickets depend on this market; give a finishing order that names every place, or says that no other runner finished."
+            }
             Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
             Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
             Refusal::NotOffered => "The sportsbook has no price for this runner at the moment.",
             Refusal::PriceChanged => "The price has changed; read the odds again, or accept price changes.",
             Refusal::EachWayNotOffered => "The sportsbook does not offer this runner each-way on these terms.",
-            Refusal::RelatedLegs => "Two legs are in one market or depend on each other; place them as singles.",
+            Refusal::RelatedLegs => {
+                "Two legs are in one market or depend on each other; place them as separate tickets."
+            }
             Refusal::LiabilityLimit => {
                 "The risk exceeds the runner's limit or the house's bankroll; try a smaller stake."
             }
@@ -571,6 +586,10 @@ pub struct WinFraction {
 pub enum MarketResult {
     Fractions(Vec<(RunnerId, WinFraction)>),
     Void,
+    /// The runners by finishing position, with those in a dead heat together. Runners that are not named are
+    /// unplaced, and an empty last position says that no other finished. Only requests carry this: a market turns it
+    /// into [`Fractions`](Self::Fractions) for its number of winners.
+    FinishingOrder(Vec<Vec<RunnerId>>),
 }
 
 /// The current state of an order.

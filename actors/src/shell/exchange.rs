@@ -631,6 +631,15 @@ impl Exchange {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::pending_approvals))).collect()
     }
 
+    /// The number of open markets in each local cell whose offer is not quoted in full.
+    #[doc(hidden)]
+    pub fn withheld_offers(&self) -> Vec<(CellId, u64)> {
+        let replicas = self.replicas.iter();
+        replicas
+            .map(|replica| (replica.id, replica.read(|cell| cell.withheld_offers(replica.clock.now_ms()))))
+            .collect()
+    }
+
     /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
     pub fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
         let now = self.router.now_ms();

@@ -25,6 +25,8 @@ pub struct Limits {
     pub final_after_ms: Option<u64>,
     /// The policy of a new market that names none.
     pub default_non_runners: NonRunners,
+    /// Whether a new market has a [firm delay](crate::domain::ordering::delay).
+    pub default_firm_delay: bool,
     /// Milliseconds for which journal records are retained at least. With `None`, they are kept for good.
     pub journal_keep_ms: Option<u64>,
     /// With `None`, there is no payment provider, and customers may use the instant withdrawal.
@@ -53,6 +55,7 @@ impl Default for Limits {
             cancel_wait_ms: 250,
             final_after_ms: Some(30 * 24 * 3_600_000),
             default_non_runners: NonRunners::Uncovered,
+            default_firm_delay: false,
             journal_keep_ms: None,
             payments: None,
             staff_payouts: None,

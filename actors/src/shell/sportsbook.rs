@@ -1,5 +1,8 @@
-//! The gateway's part of the sportsbook. It serves a ticket's bet delay and fixes its prices, which no client may do
-//! itself, and then hands the ticket to the account's cell.
+//! The gateway's part of the sportsbook. It fixes a ticket's prices, which no client may do itself, and hands the ticket
+//! to the account's cell.
+//!
+//! For a bet delay it does both again afterwards. A cell that [serves the delay](crate::domain::format::BOOK_SAFEGUARDS)
+//! itself ignores those prices, and the second step only fetches its verdict.
 
 use std::time::Duration;
 

@@ -7,13 +7,16 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
-    domain::types::{Refusal, Side},
+    domain::{
+        delay::DelayRules,
+        types::{Refusal, Side},
+    },
     shell::Limits,
 };
 use stakehold_raft::CellId;
 use tokio::time::{Instant, timeout};
 
-use crate::exchange::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster};
+use crate::exchange::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster, wallet};
 
 /// A cell admits 2,048 new orders at a time. A five-second bet delay must not limit it to 400 per second.
 #[tokio::test(start_paused = true)]
@@ -154,5 +157,34 @@ async fn an_order_placed_after_cancel_all_is_accepted() {
             bet(&format!("after-{round}")).await.outcome.expect("nothing was cancelled since");
         }
     }
+    assert_audit_is_zero(&cluster).await;
+}
+
+/// The second order is in the log when its leader dies, and its retry joins it there.
+#[tokio::test(start_paused = true)]
+async fn a_firm_delay_is_served_once_and_outlasts_a_cancel_and_its_leader() {
+    let mut cluster = Cluster::start(2).await;
+    cluster.raise().await;
+    let (market, ada, ben) =
+        (market(&cluster, 1).await, account(&cluster, 15, 10_000).await, account(&cluster, 16, 10_000).await);
+    let rules = DelayRules { firm: true, fill_or_kill: true };
+    assert_eq!(cluster.call(1, Request::SetDelayRules { market, rules }).await, Ok(Response::DelayRules(rules)));
+    cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 9 }).await.expect("in play");
+    let began = Instant::now();
+    place(&cluster, 2, ben, market, "lay", order(1, Side::Lay, 200, 1_000)).await.outcome.expect("it rests");
+    assert_eq!(began.elapsed().as_secs(), 9);
+
+    let (back, began) = (order(1, Side::Back, 200, 3_000), Instant::now());
+    timeout(Duration::from_secs(1), place(&cluster, 2, ada, market, "back", back.clone())).await.expect_err("it waits");
+    assert_eq!(wallet(&cluster, ada).await.available.0, 7_000);
+    cluster.call(3, Request::CancelAll { account: ada, market: Some(market) }).await.expect("nothing rests");
+    let leader = cluster.leader(CellId(market.cell().unwrap())).unwrap();
+    cluster.crash(leader).await;
+    cluster.boot(leader).await;
+    tokio::time::sleep_until(began + Duration::from_secs(7)).await;
+    let placed = place(&cluster, leader % 3 + 1, ada, market, "back", back).await.outcome.expect("it stands");
+    assert_eq!((placed.matched.0, began.elapsed().as_secs()), (1_000, 9));
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(wallet(&cluster, ada).await.available.0, 9_000);
     assert_audit_is_zero(&cluster).await;
 }

@@ -18,7 +18,7 @@ use stakehold_actors::{
 };
 
 use crate::golden::{
-    ACCOUNT, MARKET, ORDER, RUNNER,
+    ACCOUNT, DELAY_RULES, MARKET, ORDER, RUNNER,
     commands::{dead_heat, definition},
     enums::view,
     lines::{check, variants},
@@ -185,6 +185,8 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "await credits": Request::AwaitCredits { .. } => Request::AwaitCredits { account: ACCOUNT, market: MARKET },
         "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
         "payment": Request::Payment(_) => Request::Payment(crate::golden::payments::request()),
+        "get delay rules": Request::GetDelayRules { .. } => Request::GetDelayRules { market: MARKET },
+        "set delay rules": Request::SetDelayRules { .. } => Request::SetDelayRules { market: MARKET, rules: DELAY_RULES },
         "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
         "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
         "cash out": Request::CashOut(_) => Request::CashOut(samples::cash_out()),
@@ -403,6 +405,7 @@ fn response_encoding_is_stable() {
             "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
             "payment": Response::Payment(_) => Response::Payment(Box::new(crate::golden::payments::view())),
             "payments": Response::Payments(_) => Response::Payments(crate::golden::payments::page()),
+            "delay rules": Response::DelayRules(_) => Response::DelayRules(DELAY_RULES),
             "protection": Response::Protection(_) => Response::Protection(samples::protection()),
             "cashed out": Response::CashedOut(_) => Response::CashedOut(samples::cashed_out()),
             "cash-out quote": Response::CashOutQuote(_) => Response::CashOutQuote(samples::cash_out_quote()),

@@ -23,7 +23,7 @@ use stakehold_raft::{
 };
 
 use crate::golden::{
-    ACCOUNT, MARKET, ORDER, RUNNER, admission,
+    ACCOUNT, DELAY_RULES, MARKET, ORDER, RUNNER, admission,
     lines::{check, variants},
     place, reference, replace, samples,
 };
@@ -154,6 +154,13 @@ fn command_encoding_is_stable() {
                 reason: "why".into(),
             })),
             "payment": Command::Payment(_) => Command::Payment(Box::new(crate::golden::payments::begin())),
+            "create firm market": Command::CreateFirmMarket { .. } => Command::CreateFirmMarket {
+                definition: Box::new(definition()),
+                options: MarketOptions::default(),
+                default_non_runners: NonRunners::Covered,
+                reference: reference("market-1"),
+            },
+            "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },

@@ -60,6 +60,7 @@ fn enum_encoding_is_stable() {
             NotOffered PriceChanged EachWayNotOffered RelatedLegs LiabilityLimit ReturnLimit StakeTooSmall
             TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket
             UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
+            FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -87,6 +88,7 @@ fn enum_encoding_is_stable() {
         variants!(lines, MarketResult {
             "result of fractions": MarketResult::Fractions(_) => dead_heat(),
             "void": MarketResult::Void => MarketResult::Void,
+            "finishing order": MarketResult::FinishingOrder(_) => MarketResult::FinishingOrder(vec![vec![RUNNER], vec![]]),
         });
         // The meta cell's records of tokens.
         variants!(lines, Principal {
@@ -150,6 +152,7 @@ fn stored_state_encoding_is_stable() {
             "approval": Deadline::Approval(_) => Deadline::Approval(ApprovalId(1_061)),
             "ticket due": Deadline::Ticket(_) => Deadline::Ticket(TICKET),
             "ticket step": Deadline::TicketStep => Deadline::TicketStep,
+            "firm delay": Deadline::Delay(_) => Deadline::Delay(MARKET),
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {

@@ -20,6 +20,7 @@ mod sportsbook;
 
 use stakehold_actors::domain::{
     command::{Admission, Instruction, Replacement},
+    delay::DelayRules,
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side},
 };
 
@@ -27,6 +28,7 @@ const ACCOUNT: AccountId = AccountId(77);
 const MARKET: MarketId = MarketId(100_005_157);
 const ORDER: OrderId = OrderId(38 << 40 | 9);
 const RUNNER: RunnerId = RunnerId(301);
+const DELAY_RULES: DelayRules = DelayRules { firm: true, fill_or_kill: false };
 
 fn reference(text: &str) -> Reference {
     Reference::new(text).unwrap()

@@ -314,6 +314,7 @@ fn snapshots_are_stable_and_restore() {
             ("cell of format 10", populated_in_format(format::DATES_INTERRUPTIONS)),
             ("cell of format 11", populated_in_format(format::MARKET_OPTIONS)),
             ("cell of format 11 with a filed and a sealed market", filing),
+            ("cell of format 12", populated_in_format(format::MARKET_SAFEGUARDS)),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {

@@ -56,6 +56,8 @@ fn every_request_has_the_expected_spec() {
             "open market" => (market, Operator, Write, Overwrites, 1, None),
             "suspend market" => (market, Operator, ReducesRisk, Overwrites, 1, None),
             "turn in-play" => (market, Operator, Write, Overwrites, 1, None),
+            "get delay rules" => (market, AnyAccount, Read, Idempotent, 1, None),
+            "set delay rules" => (market, Operator, Write, Overwrites, 1, None),
             "settle" => (market, Operator, Write, Idempotent, 1, Some("settle-1")),
             "resettle" => (market, Operator, Write, Idempotent, 1, Some("resettle-1")),
             "finalise" | "reconcile" => (market, Operator, Write, Idempotent, 1, None),

@@ -7,8 +7,9 @@ use stakehold_actors::{
         paging::Paged,
         sportsbook::{
             BookCommand, BookMessage, Derivation, EachWay, Exposure, FeedOdds, HouseTerms, HouseTotals, Leg,
-            LegRequest, LegResult, OddsSource, OddsView, Offer, OfferView, Outcome, PricePolicy, PricedLeg,
-            PricedTicket, Reservation, RunnerRisk, Ticket, TicketId, TicketRequest, TicketStatus,
+            LegQuestion, LegRequest, LegResult, LegRisk, LegTerms, OddsSource, OddsView, Offer, OfferView, Outcome,
+            PricePolicy, PricedLeg, PricedTicket, Race, Reservation, RunnerRisk, Ticket, TicketId, TicketRequest,
+            TicketStatus, Withheld,
         },
         types::{MarketResult, MarketStatus, Minor, Refusal, WinFraction},
     },
@@ -102,6 +103,18 @@ fn sportsbook_encoding_is_stable() {
         let reservation = Reservation { ticket: TICKET, leg: 2, exposure: EXPOSURE, terms: PRICED, good_until: AT };
         let outcome = Outcome { removed: vec![RUNNER], deducted: 25, result: Some(MarketResult::Void), is_final: true };
         let related = vec![reference("event-1")];
+        let risk = LegRisk { market, runner: RUNNER, risk: RunnerRisk { singles: Minor(1), multiples: Minor(2) } };
+        let ask = |question| BookMessage::Ask { ticket: TICKET, leg: 2, risk, question };
+        let terms = LegTerms {
+            removals: 1,
+            runners: 9,
+            may_shrink: true,
+            is_handicap: false,
+            is_fed: true,
+            delay_ms: 3,
+            is_firm: true,
+        };
+        let race = Race { factors: vec![25_000], order: vec![vec![RUNNER]] };
         variants!(lines, BookMessage {
             "reserve": BookMessage::Reserve(_) => BookMessage::Reserve(reservation),
             "reserved": BookMessage::Reserved { .. } =>
@@ -109,8 +122,16 @@ fn sportsbook_encoding_is_stable() {
             "declined": BookMessage::Declined { .. } =>
                 BookMessage::Declined { ticket: TICKET, leg: 2, refusal: Refusal::NotOffered },
             "release": BookMessage::Release(_) => BookMessage::Release(vec![EXPOSURE]),
-            "outcome": BookMessage::Outcome(..) => BookMessage::Outcome(market, outcome),
+            "outcome": BookMessage::Outcome(..) => BookMessage::Outcome(market, outcome.clone()),
             "terms": BookMessage::Terms(_) => BookMessage::Terms(TERMS),
+            "ask to reserve": BookMessage::Ask { .. } => ask(LegQuestion::Reserve { terms: PRICED, good_until: AT }),
+            "ask to quote": BookMessage::Ask { .. } => ask(LegQuestion::Quote { terms: PRICED, delay_ms: 3_000 }),
+            "ask to raise": BookMessage::Ask { .. } => ask(LegQuestion::Raise),
+            "booked": BookMessage::Booked { .. } =>
+                BookMessage::Booked { ticket: TICKET, leg: 2, risk, related: vec![reference("event-1")], terms },
+            "quoted": BookMessage::Quoted { .. } => BookMessage::Quoted { ticket: TICKET, leg: 2, price: 275 },
+            "raised": BookMessage::Raised { .. } => BookMessage::Raised { ticket: TICKET, leg: 2, risk },
+            "outcome with a race": BookMessage::OutcomeWith(..) => BookMessage::OutcomeWith(market, outcome, race),
         });
         variants!(lines, BookRequest {
             "ask to place": BookRequest::Place(_) => BookRequest::Place(request()),
@@ -124,6 +145,7 @@ fn sportsbook_encoding_is_stable() {
             "ask for the house": BookRequest::House => BookRequest::House,
             "ask to set terms": BookRequest::SetTerms(_) => BookRequest::SetTerms(TERMS),
             "ask for all odds": BookRequest::AllOdds { .. } => BookRequest::AllOdds { after: Some(market), limit: 50 },
+            "ask what is withheld": BookRequest::Withheld { .. } => BookRequest::Withheld { market },
         });
         let risks = vec![(RUNNER, RunnerRisk { singles: Minor(1), multiples: Minor(2) })];
         variants!(lines, BookResponse {
@@ -136,6 +158,7 @@ fn sportsbook_encoding_is_stable() {
             "house": BookResponse::House(..) =>
                 BookResponse::House(TERMS, HouseTotals { open_tickets: 1, stakes: 2, risk: 3, result: -4 }),
             "all odds": BookResponse::AllOdds(_) => BookResponse::AllOdds(Paged { items: vec![odds()], next: None }),
+            "withheld": BookResponse::Withheld(_) => BookResponse::Withheld(Some(Withheld::EachWayMultiples)),
         });
     });
 }

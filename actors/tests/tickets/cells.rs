@@ -29,22 +29,26 @@ pub struct Cells {
     pub checks_snapshots: bool,
     ring: stakehold_raft::Cells,
     messages: VecDeque<(CellId, CellId, Message)>,
-    now: u64,
+    pub now: u64,
     last_id: u64,
 }
 
 impl Cells {
     pub fn new(count: u16) -> Self {
+        Self::in_format(count, format::NEWEST)
+    }
+
+    pub fn in_format(count: u16, format: u16) -> Self {
         let ring = stakehold_raft::Cells::new(count).unwrap();
         let (all, messages) = (ring.all().map(|id| Cell::new(id, ring).for_clients()).collect(), VecDeque::new());
         let mut cells =
             Self { all, down: None, delivered: 0, checks_snapshots: true, ring, messages, now: 1_000, last_id: 0 };
-        (0..count).for_each(|cell| _ = cells.run(cell, Command::Raise { format: format::NEWEST }));
+        (0..count).for_each(|cell| _ = cells.run(cell, Command::Raise { format }));
         cells.book(0, BookCommand::SetTerms(HouseTerms { bankroll: Minor::MAX_AMOUNT, ..HouseTerms::default() }));
         cells
     }
 
-    fn step<R>(&mut self, id: CellId, act: impl FnOnce(&mut Cell, u64, &mut Out<Cell>) -> R) -> R {
+    pub fn step<R>(&mut self, id: CellId, act: impl FnOnce(&mut Cell, u64, &mut Out<Cell>) -> R) -> R {
         let (cell, mut out) = (&mut self.all[usize::from(id.0)], Out::new([].into()));
         let result = act(cell, self.now, &mut out);
         if self.checks_snapshots {
@@ -71,7 +75,7 @@ impl Cells {
         self.deliver();
     }
 
-    fn run(&mut self, cell: u16, command: Command) -> Verdict {
+    pub fn run(&mut self, cell: u16, command: Command) -> Verdict {
         let verdict = self.step(CellId(cell), |cell, now, out| cell.apply(now, command, out));
         assert!(!matches!(verdict, Verdict::Refused(_)), "{verdict:?}");
         self.deliver();
@@ -82,7 +86,7 @@ impl Cells {
         self.run(market.cell().unwrap(), command);
     }
 
-    fn book(&mut self, cell: u16, command: BookCommand) -> Verdict {
+    pub fn book(&mut self, cell: u16, command: BookCommand) -> Verdict {
         self.run(cell, Command::Sportsbook(Box::new(command)))
     }
 
@@ -91,7 +95,7 @@ impl Cells {
         Reference::new(&self.last_id.to_string()).unwrap()
     }
 
-    fn id_in(&mut self, kind: u8, cell: u16) -> u64 {
+    pub fn id_in(&mut self, kind: u8, cell: u16) -> u64 {
         self.last_id = (self.last_id + 1..).find(|id| self.ring.cell_of(kind, *id) == CellId(cell)).unwrap();
         self.last_id
     }
@@ -125,7 +129,7 @@ impl Cells {
         self.book(market.cell().unwrap(), BookCommand::SetOdds { market, odds });
     }
 
-    fn of(&self, market: MarketId) -> &Cell {
+    pub fn of(&self, market: MarketId) -> &Cell {
         &self.all[usize::from(market.cell().unwrap())]
     }
 

@@ -1,10 +1,13 @@
 //! Tickets on pure cells, with messages that the test delays: lost cells, late answers, large markets and the archive.
 
 mod cells;
+mod races;
+mod safeguards;
 
 use stakehold_actors::domain::{
     batch::BatchRefusal,
     command::Command,
+    format,
     sportsbook::{BookCommand, HouseTotals, PricedTicket, TicketId, TicketStatus},
     types::{Minor, Refusal, RunnerId},
 };
@@ -32,7 +35,7 @@ fn a_ticket_whose_leg_has_no_cell_is_refused_at_its_deadline() {
 
 #[test]
 fn a_held_ticket_ends_only_by_its_confirmation_or_its_deadline() {
-    let mut cells = Cells::new(2);
+    let mut cells = Cells::in_format(2, format::SPORTSBOOK);
     let (account, market) = (cells.account(0), cells.market(1));
     let [mut kept, dropped] = [1_000, 500].map(|unit| cells.priced(account, &[market], unit));
     let [id, other] = [&kept, &dropped].map(|priced| cells.commit(BookCommand::Hold, priced.clone()));
@@ -99,12 +102,12 @@ fn deductions_add_up_to_90_percent_and_skip_earlier_removals() {
     // No ticket exists yet, so the account's cell never hears of this removal by itself.
     remove(&mut cells, 5, 10_000);
     let early = cells.place(account, &[market], 1_000);
-    remove(&mut cells, 4, 60_000);
+    remove(&mut cells, 4, 80_000);
     let late = cells.place(account, &[market], 1_000);
-    remove(&mut cells, 3, 50_000);
+    remove(&mut cells, 3, 80_000);
     cells.settle(market, 1);
     let results = [early, late].map(|id| cells.ticket(id).map(|ticket| (ticket.legs[0].deduction, ticket.paid)));
-    assert_eq!(results, [Ok((90, Minor(1_100))), Ok((45, Minor(1_550)))]);
+    assert_eq!(results, [Ok((90, Minor(1_100))), Ok((80, Minor(1_200)))]);
 }
 
 #[test]

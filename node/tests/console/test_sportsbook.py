@@ -5,7 +5,7 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from exchange import money
+from exchange import money, wait_for
 from screens import act, button, expect_toast, fact, go, pick, rows, submit, tile
 
 LIMITS = {"singles_limit": 1_000_000, "multiples_limit": 1_000_000}
@@ -21,9 +21,9 @@ def house(cluster):
 
 
 def feed(house, market, price):
-    """Gives the first runner this price, and the second 1.50."""
+    """Gives the first runner this price, and the second 1.10."""
     path = f"/markets/{market}/odds"
-    odds, prices = house.get(path), [{"runner": 1, "price": price}, {"runner": 2, "price": 150}]
+    odds, prices = house.get(path), [{"runner": 1, "price": price}, {"runner": 2, "price": 110}]
     until = int(time.time() + 3600) * 1000
     body = {"epoch": odds["epoch"], "sequence": odds["sequence"] + 1, "prices": prices, "valid_until": until}
     house.call("PUT", path, json=body)
@@ -156,3 +156,35 @@ def test_staff_set_the_terms_offer_a_race_and_see_the_risk_of_an_each_way_ticket
     go(staff, f"/operator/acts/market/{win}")
     deeds = ["End fixed-odds offer", "Offer at fixed odds", "Feed fixed odds"]
     expect(rows(staff, "Acts").locator(".deed")).to_contain_text(deeds)
+
+
+@pytest.mark.slow
+def test_staff_offer_standard_terms_learn_of_a_short_book_and_give_a_finishing_order(house, visit):
+    account, market = house.new_account(), house.new_market("ABCDE")
+    staff = visit(house, f"/operator/markets/{market}", house.new_staff("starter", "trader"))
+    act(staff, "Offer", "Save", {"Singles limit": "500", "Multiples limit": "900", "Place market": "Standard terms"})
+    button(staff, "Feed prices").click()
+    for runner in "ABCDE":
+        staff.get_by_label(runner, exact=True).fill("6")
+    submit(staff, "Send prices")
+    expect(staff.get_by_text("book below 100 %")).to_be_visible()
+    feed(house, market, 900)
+
+    page = visit(house, "/sportsbook", account)
+    expect(page.locator(".offers h3")).to_contain_text("Each-way 1/4, 2 places")
+    pick(page, market).click()
+    page.get_by_label("Unit stake").fill("10")
+    page.get_by_role("checkbox", name="Each-way").check()
+    button(page, "Place ticket").click()
+    expect_toast(page, "Single, each-way: placed for 20.00.")
+
+    button(staff, "Delay rules").click()
+    staff.get_by_role("checkbox", name="Fill or kill").uncheck()
+    submit(staff, "Save")
+    wait_for(lambda: house.get(f"/markets/{market}/delay-rules") == {"firm": True, "fill_or_kill": False})
+    act(staff, "Settle", "Review", {"B": "Won", "A": "3rd"})
+    expect(staff.get_by_role("alert")).to_have_text("No runner can be 3rd behind 1 runner.")
+    submit(staff, "Review", {"A": "2nd"})
+    expect(staff.get_by_text("In order: B, A.")).to_be_visible()
+    submit(staff, "Confirm")
+    wait_for(lambda: tickets(house, account)[0]["paid"] == 3000)

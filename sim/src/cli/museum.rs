@@ -130,6 +130,7 @@ fn again(exhibit: &Exhibit, seed: u64, mistaken: bool, dir: &Path) -> Result<Str
     Ok(match exhibit.level {
         Level::Disk => format!("sim disk --seed {seed} --episodes 1{bug} --tell"),
         Level::Core => format!("sim core --seed {seed} --steps {EPISODE}{bug}"),
+        Level::Rob => super::rob::again(seed, mistaken.then_some(exhibit.name)),
         Level::Cluster | Level::Plan => {
             let plan = run::plan(exhibit, seed);
             let plan = if mistaken { plan.with_mistake(exhibit.name) } else { plan };

@@ -93,7 +93,7 @@ impl Run {
                 self.fund(instruction, good_until, amount, 1);
             }
             Needed::More { short, attempt } => self.fund(instruction, good_until, short, attempt + 1),
-            Needed::Funds(_) | Needed::Verdict(_) => {
+            Needed::Funds(_) | Needed::Verdict(_) | Needed::Delayed(_) => {
                 let execute = Command::Execute { instruction: instruction.clone(), admission };
                 if self.rng.percent(20) {
                     return self.intents.push_back(Intent::Propose(cell, execute));

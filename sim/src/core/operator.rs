@@ -95,7 +95,11 @@ impl Run {
             if self.has_products {
                 self.offer_products(&definition, &mut options);
             }
-            Command::CreateMarketWith { definition, options, default_non_runners, reference }
+            if self.has_delays {
+                Command::CreateFirmMarket { definition, options, default_non_runners, reference }
+            } else {
+                Command::CreateMarketWith { definition, options, default_non_runners, reference }
+            }
         } else {
             Command::CreateMarket { definition, reference }
         };
@@ -111,7 +115,7 @@ impl Run {
     /// The runner that is named in this place. Exacting operators have numbers of their own.
     pub(super) fn runner_id(&self, nth: u64) -> RunnerId {
         const OWN: [u64; 4] = [7, 3, 12, 5];
-        RunnerId(if self.exacting { OWN[nth as usize - 1] } else { nth })
+        RunnerId(if self.exacting { OWN.get(nth as usize - 1).copied().unwrap_or(20 + nth) } else { nth })
     }
 
     pub(super) fn some_runner(&mut self) -> RunnerId {
@@ -159,6 +163,9 @@ impl Run {
             return MarketResult::Void;
         }
         let live: Vec<RunnerId> = view.runners.iter().filter(|r| r.removed.is_none()).map(|r| r.runner).collect();
+        if self.has_tickets && self.rng.percent(60) {
+            return self.finishing_order(live);
+        }
         let mut winners = usize::from(view.definition.winners).min(live.len());
         // Whoever is not named may have won.
         if self.exacting && !view.definition.complete && self.rng.percent(40) {

@@ -5,11 +5,12 @@ use stakehold_actors::domain::{
     batch::BatchRefusal,
     command::{Command, Verdict},
     format,
+    options::{MarketOptions, NonRunners},
     sportsbook::{
         BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer, PricePolicy,
         PricedTicket, TicketRequest,
     },
-    types::{MarketDefinition, MarketId, Minor, Reference, Refusal, RunnerDefinition, RunnerId},
+    types::{MarketDefinition, MarketId, MarketResult, Minor, Reference, Refusal, RunnerDefinition, RunnerId},
 };
 use stakehold_raft::{CellId, ids::kind};
 
@@ -17,8 +18,10 @@ use super::{Episode, Failure, Intent, Run, START, Watch};
 
 /// One seed in this many has a second episode, with tickets. Its first is the same as without.
 const TICKET_EPISODES: u64 = 7;
-/// By then every cell has the newest format.
+/// By then every cell has a sportsbook.
 const RAISED: u64 = START + 1_500;
+/// So long after that, every cell has the newest format. Tickets of both kinds are then open.
+const NEWEST_WITHIN_MS: u64 = 25_000;
 /// Races are added while fewer markets are unsettled.
 const UNSETTLED_MARKETS: usize = 7;
 
@@ -27,9 +30,12 @@ pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -
     if !seed.is_multiple_of(TICKET_EPISODES) {
         return Ok(first);
     }
-    let mut run = Run { has_tickets: true, ..Run::new(seed, watch) };
+    let mut run = Run { has_tickets: true, has_delays: seed.is_multiple_of(2), ..Run::new(seed, watch) };
     run.raises.retain(|(at, ..)| *at < RAISED);
-    run.raises.extend(run.world.books.cells.all().map(|cell| (RAISED, cell, format::NEWEST)));
+    for cell in run.world.books.cells.all() {
+        let later = RAISED + run.rng.below(NEWEST_WITHIN_MS);
+        run.raises.extend([(RAISED, cell, format::SPORTSBOOK), (later, cell, format::NEWEST)]);
+    }
     first.add(run.run(seed, steps)?);
     Ok(first)
 }
@@ -80,13 +86,16 @@ impl Run {
         }
         let event = *self.rng.pick(&self.events);
         let cell = self.world.books.cells.cell_of(kind::EVENT, event.0);
+        let runners = *self.rng.pick(&[4, 4, 5, 6, 8, 9, 12, 16]);
         for winners in [2, 1] {
             let definition = Box::new(MarketDefinition {
                 event,
                 event_name: "meeting".into(),
                 name: "race".into(),
                 market_type: "WIN".into(),
-                runners: (1..=4).map(|n| RunnerDefinition { id: self.runner_id(n), name: n.to_string() }).collect(),
+                runners: (1..=runners)
+                    .map(|n| RunnerDefinition { id: self.runner_id(n), name: n.to_string() })
+                    .collect(),
                 winners,
                 complete: true,
                 bet_delay_s: 0,
@@ -97,13 +106,36 @@ impl Run {
                 market_cap: None,
                 event_cap: None,
             });
-            let reference = self.reference();
-            if let Verdict::MarketCreated(market) = self.call(cell, Command::CreateMarket { definition, reference }) {
+            let (reference, options) = (self.reference(), MarketOptions::default());
+            let default_non_runners = *self.rng.pick(&[NonRunners::Covered, NonRunners::Covered, NonRunners::None]);
+            let create = match self.world.books.cell(cell).format() {
+                format::MARKET_SAFEGUARDS.. => {
+                    Command::CreateFirmMarket { definition, options, default_non_runners, reference }
+                }
+                _ => Command::CreateMarket { definition, reference },
+            };
+            if let Verdict::MarketCreated(market) = self.call(cell, create) {
                 self.markets.push(market);
                 self.propose(cell, Command::Open { market });
                 self.offer(market);
             }
         }
+    }
+
+    /// Some of the runners, with dead heats, and now and then a fault.
+    pub(super) fn finishing_order(&mut self, mut live: Vec<RunnerId>) -> MarketResult {
+        let mut order: Vec<Vec<RunnerId>> = Vec::new();
+        while !live.is_empty() && self.rng.percent(90) {
+            // Mostly the first runners, which carry most bets.
+            let runner = live.remove(self.rng.below(live.len().min(5) as u64) as usize);
+            match order.last_mut().filter(|_| self.rng.percent(20)) {
+                Some(tied) => tied.push(runner),
+                None => order.push(vec![runner]),
+            }
+        }
+        order.extend(self.rng.percent(10).then(Vec::new));
+        order.extend(self.rng.percent(5).then(|| vec![self.some_runner()]));
+        MarketResult::FinishingOrder(order)
     }
 
     fn terms(&mut self) {
@@ -140,7 +172,10 @@ impl Run {
         let winners = |id| cell.market(id).map(|market| market.definition().winners);
         let place_market = before.filter(|place| winners(*place) > winners(market) || self.rng.percent(5));
         let each_way = place_market.map(|place_market| EachWay { place_market, divisor: *self.rng.pick(&[4, 5]) });
-        let keys = [(85, format!("market-{market}")), (15, "team".into())];
+        let standard = (winners(market) == Some(1) && self.rng.percent(50))
+            .then(|| *self.rng.pick(&[EachWay::STANDARD, EachWay::HANDICAP]));
+        let event = cell.market(market).map_or(0, |market| market.definition().event.0);
+        let (each_way, keys) = (standard.or(each_way), [(85, format!("event-{event}-{market}")), (15, "team".into())]);
         let related = keys.iter().filter(|(chance, _)| self.rng.percent(*chance));
         let related = related.filter_map(|(_, key)| Reference::new(key).ok()).collect();
         let [singles_limit, multiples_limit] = [(); 2].map(|()| Minor(*self.rng.pick(&[500, 50_000, 500_000])));
@@ -152,10 +187,15 @@ impl Run {
     fn feed(&mut self) {
         let market = self.open_market();
         let Some(view) = self.odds(market) else { return };
+        let is_long = self.rng.percent(20);
         let odds = FeedOdds {
             epoch: view.epoch,
             sequence: view.sequence + self.rng.below(4),
-            prices: self.prices(&view, &[101, 150, 150, 275, 275, 333, 1_100]),
+            // The longer prices make books on either side of a sure profit.
+            prices: self.prices(
+                &view,
+                if is_long { &[150, 600, 1_100, 1_400, 1_400] } else { &[101, 150, 150, 275, 275, 333, 1_100] },
+            ),
             valid_until: self.now + *self.rng.pick(&[300, 20_000, 20_000]),
         };
         self.call(cell_of(market), book(BookCommand::SetOdds { market, odds }));

@@ -25,6 +25,8 @@ pub(super) struct State {
     status: MarketStatus,
     in_play: bool,
     epoch: u64,
+    /// Its start has passed while it was not open. Unless that was moved since, it opens only in play.
+    has_missed_start: bool,
     auctions: Auctions,
     verdicts: Vec<Option<Verdict>>,
 }
@@ -97,6 +99,9 @@ impl State {
         use MarketStatus::{Closed, Inactive, Open, Suspended};
         match (op, self.status) {
             (Op::Start { .. }, Open) if !self.in_play => Ok(self.enter(Suspended)),
+            (Op::Start { .. }, Inactive | Suspended) if !self.in_play => {
+                Ok(State { has_missed_start: true, ..self.clone() })
+            }
             (Op::Start { .. }, _) => Ok(self.clone()),
             (Op::Close { .. }, Open | Suspended) => Ok(self.enter(Closed)),
             (Op::Close { void: true, .. }, Inactive) => Ok(self.enter(Closed)),
@@ -173,6 +178,7 @@ impl Model for Market {
             status: MarketStatus::Inactive,
             in_play: false,
             epoch: 0,
+            has_missed_start: false,
             auctions: Auctions::Pending,
             verdicts: vec![None; self.several.len()],
         }
@@ -230,7 +236,9 @@ impl Model for Market {
 
 /// The market after an operator's call that was answered like this.
 fn changed(state: &State, op: &Op, said: Option<Verdict>) -> Vec<State> {
+    let may_stay_shut = state.has_missed_start && !state.in_play && matches!(op, Op::Open { .. });
     match (state.change(op), said) {
+        (Ok(next), Some(Err(Refusal::WrongState))) if may_stay_shut && next != *state => vec![state.clone()],
         (Ok(next), Some(Ok(()))) => vec![next],
         // Heard by nobody, and without a change: it need not have been.
         (Ok(next), None) if next != *state => vec![next],

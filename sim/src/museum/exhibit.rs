@@ -14,6 +14,8 @@ pub enum Level {
     Cluster,
     /// Whole nodes, in the plan of the corpus that guards against it: others show it too seldom.
     Plan,
+    /// The search for a robbery.
+    Rob,
 }
 
 /// What a run must contain, or the mistake has no occasion.

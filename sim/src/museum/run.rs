@@ -9,6 +9,7 @@ use crate::{
     oracles::Violation,
     plan::{Fault, Plan, Step, WHOLE_SNAPSHOTS, What},
     rng::Rng,
+    rob,
     trace::Trace,
 };
 
@@ -100,6 +101,8 @@ const NOTED: &str = include_str!("../../corpus/museum.seeds");
 const DISKS: u64 = 400;
 /// Cells' episodes for a seed: they are as cheap, and extreme values are in one of four.
 const EPISODES: u64 = 5;
+/// Situations for a seed: few have what a robbery needs.
+const SITUATIONS: u64 = 5;
 /// Steps of a core episode.
 const STEPS: u64 = 5_000;
 
@@ -130,6 +133,7 @@ pub fn look_for(exhibit: &Exhibit, seeds: u64) -> Option<Finding> {
         Level::Disk => seeds * DISKS,
         Level::Core => seeds * EPISODES,
         Level::Cluster => seeds,
+        Level::Rob => seeds * SITUATIONS,
     };
     let last = noted().find(|(mistake, seed)| *mistake == exhibit.name && *seed <= seeds).map(|(_, seed)| seed);
     let mut by_others = None;
@@ -154,7 +158,13 @@ pub fn with(exhibit: &Exhibit, seed: u64) -> Option<Violation> {
         Level::Cluster | Level::Plan => {
             cluster::run::run(&plan(exhibit, seed).with_mistake(exhibit.name), Trace::default()).violation
         }
+        Level::Rob => robbery(seed, Some(exhibit.name)),
     }
+}
+
+fn robbery(seed: u64, mistake: Option<&'static str>) -> Option<Violation> {
+    rob::search(seed, mistake)
+        .map(|robbery| Violation::new("Rob", format!("the league gains up to {}", robbery.gain())))
 }
 
 /// The plan of the corpus that guards against the mistake.
@@ -170,13 +180,14 @@ pub fn without(exhibit: &Exhibit, seed: u64) -> Option<Violation> {
         Level::Disk => disk::episode(seed).err().map(|failure| failure.violation),
         Level::Core => core::episode(seed, STEPS).err().map(|failure| failure.violation),
         Level::Cluster | Level::Plan => cluster::run::run(&plan(exhibit, seed), Trace::default()).violation,
+        Level::Rob => robbery(seed, None),
     }
 }
 
 /// All that [`without`] depends on. Many exhibits have it in common.
 pub fn control(exhibit: &Exhibit, seed: u64) -> String {
     match exhibit.level {
-        Level::Disk | Level::Core => format!("{:?} {seed}", exhibit.level),
+        Level::Disk | Level::Core | Level::Rob => format!("{:?} {seed}", exhibit.level),
         Level::Cluster | Level::Plan => plan(exhibit, seed).to_string(),
     }
 }

@@ -1,17 +1,21 @@
 //! Summarises an entry once for all oracles: the messages that it received and sent, and the accounts and markets that
 //! it may have touched.
 
+use std::collections::BTreeMap;
+
 use stakehold_actors::domain::{
     batch::Batch,
     cash_out::CashOutRecord,
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
+    format::BOOK_SAFEGUARDS,
     ledger::Account,
     records::Fill,
-    sportsbook::TicketId,
+    sportsbook::{BookMessage, TicketId},
     types::{AccountId, MarketId, OrderId},
 };
 use stakehold_raft::{
     CellId,
+    machine::Stamp,
     replica::{Item, Outcome},
 };
 
@@ -30,6 +34,14 @@ pub struct Taken {
 pub struct Traffic {
     pub taken: Vec<Taken>,
     pub sent: Vec<(CellId, Message)>,
+}
+
+/// An instruction in a firm delay.
+#[derive(Clone, Debug)]
+pub struct Delayed {
+    pub instruction: Instruction,
+    pub admission: Admission,
+    pub due: Stamp,
 }
 
 #[derive(Debug)]
@@ -55,6 +67,8 @@ pub struct Facts<'a> {
     pub sp_orders: Vec<OrderId>,
     /// The cash-outs that it wrote there.
     pub cash_outs: Vec<CashOutRecord>,
+    /// The instructions whose firm delay it ended.
+    pub undelayed: Vec<Delayed>,
 }
 
 impl<'a> Facts<'a> {
@@ -72,6 +86,7 @@ impl<'a> Facts<'a> {
             fills: vec![],
             sp_orders: vec![],
             cash_outs: vec![],
+            undelayed: vec![],
         };
         for item in entry.items {
             if let Item::Command(command) = item {
@@ -116,10 +131,47 @@ impl<'a> Facts<'a> {
         told.into_iter().chain(came)
     }
 
-    /// The batches that the entry brought to this cell, each with the hash of its content.
+    /// Updates the instructions that wait in a firm delay, and notes those that have stopped.
+    pub fn follow_delays(&mut self, waiting: &mut BTreeMap<(OrderKey, u64), Delayed>) {
+        for effect in self.entry.effects {
+            match *effect {
+                Effect::OrderDelayed { ref key, content, due } => {
+                    let mut all = (0..self.entry.items.len()).flat_map(|item| self.instructions(item));
+                    if let Some((instruction, &admission)) = all.find(|(came, _)| came.content() == content) {
+                        let delayed = Delayed { instruction: instruction.clone(), admission, due };
+                        waiting.entry((key.clone(), content)).or_insert(delayed);
+                    }
+                }
+                Effect::OrderDecided { ref key, content, .. } if !waiting.is_empty() => {
+                    self.undelayed.extend(waiting.remove(&(key.clone(), content)));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// The instructions that the entry brought to this cell, or took out of a firm delay.
+    pub fn all_instructions(&self) -> impl Iterator<Item = &Instruction> {
+        let came = (0..self.entry.items.len()).flat_map(|item| self.instructions(item));
+        came.map(|(instruction, _)| instruction).chain(self.undelayed.iter().map(|delayed| &delayed.instruction))
+    }
+
+    /// The format that an item gives the cell, unless it has a newer one.
+    pub fn format_by(&self, item: usize) -> u16 {
+        let is_new = |taken: &Taken| {
+            matches!(&taken.message, Message::Sportsbook(message)
+                if matches!(**message, BookMessage::Ask { .. } | BookMessage::OutcomeWith(..)))
+        };
+        match self.entry.items[item] {
+            Item::Command(Command::Raise { format }) => format,
+            _ if self.taken_by(item).any(is_new) => BOOK_SAFEGUARDS,
+            _ => 0,
+        }
+    }
+
+    /// The batches among [all instructions](Self::all_instructions), each with the hash of its content.
     pub fn batches(&self) -> impl Iterator<Item = (&Batch, u64)> {
-        let all = (0..self.entry.items.len()).flat_map(|item| self.instructions(item));
-        all.filter_map(|(instruction, _)| match instruction {
+        self.all_instructions().filter_map(|instruction| match instruction {
             Instruction::Batch(batch) => Some((&**batch, instruction.content())),
             _ => None,
         })
@@ -164,9 +216,11 @@ impl<'a> Facts<'a> {
             | Command::Settle { market, .. }
             | Command::Resettle { market, .. }
             | Command::UpdateMarket { market, .. }
+            | Command::SetDelayRules { market, .. }
             | Command::Finalise { market } => self.markets.push(*market),
             Command::CreateMarket { .. }
             | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. }
             | Command::Marker { .. }
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
@@ -201,7 +255,7 @@ impl<'a> Facts<'a> {
 
     fn effect(&mut self, effect: &Effect) {
         match effect {
-            Effect::OrderDecided { key, .. } | Effect::OrderPending { key, .. } => {
+            Effect::OrderDecided { key, .. } | Effect::OrderPending { key, .. } | Effect::OrderDelayed { key, .. } => {
                 self.stake(key.market, key.account);
             }
             Effect::Order { account, order } => self.stake(order.market, *account),

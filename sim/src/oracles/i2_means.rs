@@ -72,6 +72,8 @@ impl Purses {
         for effect in entry.effects {
             match effect {
                 Effect::OrderPending { key, content, attempt, .. } => self.waits(facts, key, *content, *attempt),
+                // Orders in a firm delay take margin, and are not among the bets that are judged here.
+                Effect::OrderDelayed { key, .. } => self.purses.entry(key.account).or_default().is_excused = true,
                 Effect::OrderDecided { key, content, outcome } if *outcome != Err(Refusal::ReferenceReused) => {
                     if let Some(waiting) = self.waiting.get_mut(&key.market) {
                         waiting.swap_remove(key);

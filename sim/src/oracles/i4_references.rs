@@ -54,6 +54,7 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
         | Command::SetDiscount { account, reference, .. } => Some((Some(*account), reference)),
         Command::CreateMarket { reference, .. }
         | Command::CreateMarketWith { reference, .. }
+        | Command::CreateFirmMarket { reference, .. }
         | Command::RemoveRunner { reference, .. }
         | Command::PutEvent { reference, .. }
         | Command::UpdateMarket { reference, .. }
@@ -65,11 +66,13 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
 
 /// The orders of the batch or cash-out with this content. A refused cash-out may have wanted any number.
 fn order_count(facts: &Facts<'_>, content: u64, outcome: &Result<OrderView, Refusal>) -> usize {
-    let mut all = (0..facts.entry.items.len()).flat_map(|item| facts.instructions(item));
     let has_several =
         |instruction: &Instruction| matches!(instruction, Instruction::Batch(_) | Instruction::CashOut(_));
-    match (all.find(|(instruction, _)| has_several(instruction) && instruction.content() == content), outcome) {
-        (Some((Instruction::Batch(batch), _)), _) => batch.orders.len(),
+    match (
+        facts.all_instructions().find(|instruction| has_several(instruction) && instruction.content() == content),
+        outcome,
+    ) {
+        (Some(Instruction::Batch(batch)), _) => batch.orders.len(),
         (Some(_), Ok(first)) => {
             let record = facts.cash_outs.iter().find(|record| record.orders[0] == first.order);
             record.map_or(0, |record| record.orders.len())
@@ -123,10 +126,20 @@ impl Answers {
                     let first = self.decided(key, *content, outcome, counts)?;
                     if first && outcome.is_ok() {
                         facts.accepted.push((key.clone(), *content));
+                        if facts.undelayed.iter().any(|delayed| delayed.instruction.key() == *key) {
+                            *counts.entry("accepted after a firm delay").or_default() += 1;
+                        }
                         for key in further {
                             self.batched(&key, *content, entry.effects, counts)?;
                         }
                     }
+                }
+                Effect::OrderDelayed { key, content, .. } => {
+                    ensure!(!self.verdicts.contains_key(key), "I4", "{key:?} has its verdict and is delayed");
+                    *counts.entry("in a firm delay").or_default() += 1;
+                    // It keeps the keys of all orders that it may place.
+                    let count = order_count(facts, *content, &Err(Refusal::Busy)).max(1);
+                    self.held.extend((key.index..=u16::MAX).take(count).map(|index| OrderKey { index, ..key.clone() }));
                 }
                 Effect::OrderPending { key, attempt, .. } => {
                     ensure!(!self.verdicts.contains_key(key), "I4", "{key:?} has its verdict and is held");
@@ -268,8 +281,10 @@ impl Answers {
             return Ok(false);
         }
         // A format without these commands cannot store their references.
-        if let (Command::PutEvent { .. } | Command::UpdateMarket { .. }, Verdict::Refused(Refusal::WrongState)) =
-            (command, verdict)
+        if let (
+            Command::PutEvent { .. } | Command::UpdateMarket { .. } | Command::CreateFirmMarket { .. },
+            Verdict::Refused(Refusal::WrongState),
+        ) = (command, verdict)
         {
             return Ok(false);
         }
@@ -314,7 +329,7 @@ impl Answers {
     ) -> Result<(), Violation> {
         let known = self.verdicts.get(key);
         let right = match verdict {
-            Verdict::NeedsFunds(_) | Verdict::Pending { .. } => new.contains(key),
+            Verdict::NeedsFunds(_) | Verdict::Pending { .. } | Verdict::Delayed(_) => new.contains(key),
             Verdict::Refused(Refusal::MarketFinal) => self.finals.contains(&key.market),
             Verdict::Refused(Refusal::ReferenceReused) => known.is_none_or(|(first, _)| *first != content),
             Verdict::Refused(refusal) => known == Some(&(content, Err(*refusal))),
@@ -371,6 +386,7 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
         StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
         UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
+        FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

@@ -103,10 +103,8 @@ impl Pitches {
         }
         let answers = facts.entry.items.iter().zip(facts.entry.outcomes).zip(&facts.first);
         let format = self.formats.entry(facts.entry.cell).or_default();
-        for ((item, outcome), first) in answers {
-            if let Item::Command(Command::Raise { format: raised }) = item {
-                *format = (*format).max(*raised);
-            }
+        for (number, ((item, outcome), first)) in answers.enumerate() {
+            *format = facts.format_by(number).max(*format);
             if *first
                 && let Item::Command(Command::RemoveRunner { market, runner, factor, .. }) = item
                 && matches!(outcome, Outcome::Verdict(Verdict::Done))

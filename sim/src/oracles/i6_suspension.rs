@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Message, Verdict},
+    delay::LATENESS_MS_MAX,
     format,
     ledger::{Account, Posting},
     starting_price::Reconciliation,
@@ -20,7 +21,10 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::{Violation, ensure, facts::Facts};
+use super::{
+    Violation, ensure,
+    facts::{Delayed, Facts},
+};
 use crate::books::Books;
 
 #[derive(Debug, Default)]
@@ -127,9 +131,21 @@ impl Times {
         // What is known of an accepted instruction: None once an item was found that may have placed it.
         let mut obstacles: Vec<Option<String>> =
             facts.accepted.iter().map(|_| Some("nothing in the entry asks for it".into())).collect();
+        // A firm delay ends before the entry's items. No cancel stops it.
+        for ((key, _), obstacle) in facts.accepted.iter().zip(&mut obstacles) {
+            let delayed = facts.undelayed.iter().find(|delayed| delayed.instruction.key() == *key);
+            let Some((Delayed { admission, due, .. }, life)) = delayed.zip(self.lives.get(&key.market)) else {
+                continue;
+            };
+            let admission = Admission { good_until: due + LATENESS_MS_MAX, ..*admission };
+            let is_early = (entry.stamp < *due).then(|| format!("its delay ends at {due}"));
+            *obstacle = is_early.or(life.obstacle(entry.stamp, 0, &admission));
+        }
         // Whose instructions in which market are all ended, when the entry is done.
         let mut ended: BTreeSet<(MarketId, AccountId)> = BTreeSet::new();
         for (number, (item, outcome)) in entry.items.iter().zip(entry.outcomes).enumerate() {
+            let format = self.formats.entry(entry.cell).or_default();
+            *format = facts.format_by(number).max(*format);
             for (instruction, _) in facts.instructions(number) {
                 ended.remove(&(instruction.market(), instruction.account()));
             }
@@ -216,16 +232,15 @@ impl Times {
     fn command(&mut self, facts: &Facts<'_>, number: usize, command: &Command, verdict: &Verdict) {
         let cell = facts.entry.cell;
         match (command, verdict) {
-            (Command::Raise { format }, _) => {
-                let known = self.formats.entry(cell).or_default();
-                *known = (*known).max(*format);
-            }
             (Command::CancelEverywhere { account }, Verdict::Done) => self.cancel_taken_in(cell, *account),
             (
-                Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. },
+                Command::CreateMarket { definition, .. }
+                | Command::CreateMarketWith { definition, .. }
+                | Command::CreateFirmMarket { definition, .. },
                 Verdict::MarketCreated(market),
             ) if facts.first[number] => {
-                let has_sp = matches!(command, Command::CreateMarketWith { options, .. } if options.catalogue.flags.starting_price);
+                let has_sp = matches!(command, Command::CreateMarketWith { options, .. } | Command::CreateFirmMarket { options, .. }
+                    if options.catalogue.flags.starting_price);
                 let life = Life {
                     status: MarketStatus::Inactive,
                     in_play: false,

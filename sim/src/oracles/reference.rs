@@ -12,6 +12,7 @@ mod cash_out;
 mod catalogue;
 mod cell;
 mod cross;
+mod delay;
 mod filing;
 mod lifecycle;
 mod market;
@@ -112,8 +113,7 @@ impl Exchange {
 
     /// What market actors are told that an instruction needs, of every instruction in the entry.
     fn needed(&self, books: &Books, facts: &Facts<'_>) -> Result<(), Violation> {
-        for instruction in (0..facts.entry.items.len()).flat_map(|item| facts.instructions(item)).map(|(what, _)| what)
-        {
+        for instruction in facts.all_instructions() {
             let cell = instruction.market().cell().map(CellId).filter(|cell| cell.0 < self.cells.count());
             let Some((cell, naive)) = cell.and_then(|cell| Some((cell, self.naive.get(&cell)?))) else { continue };
             let (is, must) = (books.cell(cell).needed(instruction), naive.needed(instruction));
@@ -244,7 +244,7 @@ fn touched(naive: &mut Cell, real: &Real, facts: &Facts<'_>) -> Result<(), Viola
 /// Whom it concerns: what is told to one must come in its order; of others it does not matter.
 fn about(told: &Told) -> (u8, Option<&OrderKey>, u64) {
     match told {
-        Told::Decided(key, _) | Told::Pending(key, ..) => (0, Some(key), 0),
+        Told::Decided(key, _) | Told::Pending(key, ..) | Told::Delayed(key, _) => (0, Some(key), 0),
         Told::Trade(market, _) => (1, None, market.0),
         Told::Settled(market, _) => (2, None, market.0),
         Told::HeartbeatExpired(account) => (3, None, account.0),
@@ -258,6 +258,7 @@ fn told(must: &mut Vec<Told>, effects: &[Effect]) -> Result<(), Violation> {
         match effect {
             Effect::OrderDecided { key, outcome, .. } => told.push(Told::Decided(key.clone(), outcome.clone())),
             Effect::OrderPending { key, short, attempt, .. } => told.push(Told::Pending(key.clone(), *short, *attempt)),
+            Effect::OrderDelayed { key, due, .. } => told.push(Told::Delayed(key.clone(), *due)),
             Effect::Market(delta) => told.extend(delta.trades.iter().map(|trade| Told::Trade(delta.market, *trade))),
             Effect::Redefined(state) => told.push(Told::Redefined(state.view.summary.market, state.version)),
             Effect::Settled { market, version } => told.push(Told::Settled(*market, *version)),

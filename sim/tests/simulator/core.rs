@@ -24,6 +24,7 @@ const EXPECTED: &[&str] = &[
     "reused",
     "pending",
     "accepted after pending",
+    "accepted after a firm delay",
     "settled",
     "resettled",
     "sealed",

@@ -124,6 +124,8 @@ impl Cell {
             | Command::CancelEverywhere { .. }
             | Command::CreateMarket { .. }
             | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. }
+            | Command::SetDelayRules { .. }
             | Command::PutEvent { .. }
             | Command::UpdateMarket { .. }
             | Command::Open { .. }

@@ -37,10 +37,11 @@ impl Cell {
         reference: &Reference,
         orders: usize,
     ) -> Result<(), Refusal> {
+        let is_delayed = |key| self.market(market).is_some_and(|market| market.delayed(key).is_some());
         for index in 1..orders as u16 {
             let key = Key::of_order(account, market, reference, index);
             match self.stored_verdict(market, key)? {
-                None if self.pending(market, key).is_none() => {}
+                None if self.pending(market, key).is_none() && !is_delayed(key) => {}
                 Some(Stored::Refused(Refusal::Cancelled)) => return Err(Refusal::Cancelled),
                 _ => return Err(Refusal::ReferenceReused),
             }

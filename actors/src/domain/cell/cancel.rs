@@ -46,6 +46,9 @@ impl Cell {
                     // An order cannot be reduced before it is accepted.
                     return Err(Refusal::InvalidReduction);
                 }
+                if self.cancel_delayed(account, market, &reference, index) {
+                    return Ok(Verdict::Cancelled { order: None, cancelled: Minor::ZERO, released: Minor::ZERO });
+                }
                 if let Some(pending) = self.refuse_pending(ctx, market, key, Refusal::Cancelled) {
                     reached!("pending.cancelled");
                     let cancelled = match pending.instruction.action() {

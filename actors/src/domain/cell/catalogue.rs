@@ -131,6 +131,9 @@ impl Cell {
             if let Some(start) = old_start {
                 cell.head.deadlines.clear(start, Deadline::Start(id));
             }
+            if new_start.is_none_or(|start| start > ctx.stamp) {
+                cell.set_missed_start(id, false);
+            }
             if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
             } else if new_start.is_some() && old_start.is_some_and(|start| start > ctx.stamp) {

@@ -48,6 +48,7 @@ impl Cell {
         definition: MarketDefinition,
         options: &MarketOptions,
         default_non_runners: NonRunners,
+        is_firm: bool,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         // Without options the content hash is the same in every format, so a retry across an upgrade finds its verdict.
@@ -74,6 +75,9 @@ impl Cell {
             let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
             let (event, start) = (definition.event, definition.start);
             let mut market = Market::new(id, definition)?;
+            if cell.format >= format::MARKET_SAFEGUARDS {
+                market.supplement_new(is_firm);
+            }
             market.set_non_runners(non_runners);
             if cell.has_catalogue() {
                 market.extend_new(Catalogue::clone(&options.catalogue));
@@ -147,7 +151,8 @@ impl Cell {
         }
     }
 
-    /// Suspends a market at its scheduled start, if it is open and not yet in play.
+    /// Suspends a market at its scheduled start, if it is open and not yet in play. One that is not open then must not
+    /// open later as if its event had not begun.
     pub(super) fn start(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let open = self
             .markets
@@ -157,6 +162,13 @@ impl Cell {
             reached!("market.suspended_at_its_start");
             let suspended = self.suspend(ctx, id);
             assert_eq!(suspended, Ok(Verdict::Done), "an open market can be suspended");
+        }
+        self.set_missed_start(id, !open);
+    }
+
+    pub(super) fn set_missed_start(&mut self, id: MarketId, has_missed_start: bool) {
+        if let Some(slot) = self.markets.get_mut(&id).filter(|_| self.format >= format::MARKET_SAFEGUARDS) {
+            Arc::make_mut(&mut slot.market).set_missed_start(has_missed_start);
         }
     }
 
@@ -186,6 +198,7 @@ impl Cell {
         self.on_market(ctx, id, TRADING, act).ok_or(Refusal::UnknownMarket)??;
         if self.market(id).map(Market::epoch) != before {
             self.record_interruption(ctx, Interruption::MarketChanged(id));
+            self.refuse_delayed(ctx, id);
         }
         self.refuse_stale_pending(ctx, id);
         self.publish_outcome(ctx, id);

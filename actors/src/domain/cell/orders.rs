@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use stakehold_raft::{CellId, reached};
+use stakehold_raft::{CellId, machine::Stamp, reached};
 
 use super::{
     Cell,
@@ -24,6 +24,13 @@ use crate::domain::{
 };
 
 type Outcome = Result<OrderView, Refusal>;
+
+/// An instruction that has passed its checks and has its money.
+enum Taken {
+    Executed(OrderView),
+    /// It waits in a firm delay until this time.
+    Delayed(Stamp),
+}
 
 impl From<&Replacement> for ReplaceRequest {
     fn from(replacement: &Replacement) -> Self {
@@ -52,6 +59,9 @@ impl Cell {
                 outcome
             }
             DedupLookup::New => {
+                if let Some(due) = self.delayed_until(instruction)? {
+                    return Ok(Verdict::Delayed(due));
+                }
                 if let Some(pending) = self.pending(instruction.market(), key) {
                     if pending.instruction != *instruction {
                         return Err(Refusal::ReferenceReused);
@@ -61,7 +71,8 @@ impl Cell {
                 let outcome = match self.attempt(ctx, instruction, admission, Minor::ZERO) {
                     Err(PlaceError::Short(short)) => return Ok(Verdict::NeedsFunds(short)),
                     Err(PlaceError::Refused(refusal)) => Err(refusal),
-                    Ok(view) => Ok(view),
+                    Ok(Taken::Delayed(due)) => return Ok(Verdict::Delayed(due)),
+                    Ok(Taken::Executed(view)) => Ok(view),
                 };
                 self.decide(ctx, key, content, instruction, admission, outcome.clone());
                 outcome
@@ -99,6 +110,13 @@ impl Cell {
             }
             DedupLookup::New => {}
         }
+        if let Some(repeat) = self.delayed_until(&instruction).transpose() {
+            self.refund(ctx, market, account, amount);
+            return match repeat {
+                Ok(due) => self.emit_delayed(ctx, &instruction, due),
+                Err(refusal) => self.emit_decided(ctx, &instruction, content, Err(refusal)),
+            };
+        }
         let mut available = amount;
         if let Some(pending) = self.pending(market, key) {
             if pending.instruction != instruction {
@@ -127,7 +145,8 @@ impl Cell {
             *short += std::mem::take(&mut available);
         }
         let outcome = match (tried, refusal) {
-            (Ok(view), _) => Ok(view),
+            (Ok(Taken::Delayed(_)), _) => return self.grant_discount(market, account, discount_bp),
+            (Ok(Taken::Executed(view)), _) => Ok(view),
             (Err(PlaceError::Refused(refusal)), _) | (Err(PlaceError::Short(_)), Some(refusal)) => Err(refusal),
             (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.format) => {
                 Err(Refusal::InsufficientFunds)
@@ -182,7 +201,7 @@ impl Cell {
         instruction: &Instruction,
         admission: Admission,
         money: Minor,
-    ) -> Result<OrderView, PlaceError> {
+    ) -> Result<Taken, PlaceError> {
         let (account, id) = (instruction.account(), instruction.market());
         let slot = self.markets.get(&id).ok_or(Refusal::UnknownMarket)?;
         if ctx.stamp > admission.good_until {
@@ -203,7 +222,23 @@ impl Cell {
             return Err(Refusal::MarketChanged.into());
         }
         self.check_terms(&slot.market, instruction)?;
+        slot.market.check_delay_rules(instruction)?;
         self.check_rounding(&slot.market, instruction)?;
+        if slot.market.has_firm_delay() {
+            return self.begin_delay(ctx, instruction, admission, money).map(Taken::Delayed);
+        }
+        self.carry_out(ctx, instruction, money, None).map(Taken::Executed)
+    }
+
+    /// Executes an instruction that was admitted. `moved` is the size of a replacement that has served a firm delay.
+    pub(super) fn carry_out(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        instruction: &Instruction,
+        money: Minor,
+        moved: Option<Minor>,
+    ) -> Result<OrderView, PlaceError> {
+        let (account, id) = (instruction.account(), instruction.market());
         if let Action::CashOut(call) = instruction.action() {
             return self.cash_out(ctx, call, instruction.content(), money);
         }
@@ -227,7 +262,10 @@ impl Cell {
                     Action::CashOut(_) => unreachable!("a cash-out has returned above"),
                     Action::Replace(replacement) => {
                         let request = ReplaceRequest { index: instruction.reference().1, ..replacement.into() };
-                        market.replace(stamp, order, &request, money, others, changes)?
+                        match moved {
+                            Some(size) => market.replace_delayed(order, &request, size, changes)?,
+                            None => market.replace(stamp, order, &request, money, others, changes)?,
+                        }
                     }
                 };
                 let cancelled = Some((order, changes.self_cancelled.clone())).filter(|(_, own)| !own.is_empty());
@@ -297,7 +335,7 @@ impl Cell {
     }
 
     /// Stores an instruction's verdict and emits it. An accepted cash-out has already stored its own.
-    fn decide(
+    pub(super) fn decide(
         &mut self,
         ctx: &mut ApplyContext<'_>,
         key: Key,

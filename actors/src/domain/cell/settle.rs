@@ -27,6 +27,7 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Settle(market, &result)), |cell| {
+            cell.check_finishing_order(market, &result)?;
             cell.transition(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
             cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
             Ok(Stored::Done)
@@ -41,6 +42,7 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Resettle(market, &result)), |cell| {
+            cell.check_finishing_order(market, &result)?;
             cell.transition(ctx, market, |market, changes| market.resettle(result, changes))?;
             cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
             Ok(Stored::Done)

@@ -10,6 +10,7 @@
 //! verdicts
 //! number of markets, then for each:
 //!   id, market, funding
+//!   supplement                                         format 12
 //!   verdicts                                           format 3
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
@@ -94,11 +95,13 @@ impl Cell {
         let (by_market, is_filed) = (format >= format::ANSWERS_BY_MARKET, format >= format::ORDERS_ARE_FILED);
         let markets = self.markets.iter().flat_map(move |slot| {
             let market = bytes(&(slot.market.id(), &*slot.market, &*slot.funding));
+            let supplement = (format >= format::MARKET_SAFEGUARDS).then(|| bytes(slot.market.saved_supplement()));
             let verdicts = by_market.then(|| slot.verdicts.chunks()).into_iter().flatten();
             let archive = is_filed.then(|| bytes(&slot.archive));
             let extension = (format >= format::MARKET_OPTIONS)
                 .then(|| bytes(&(slot.market.non_runners(), &slot.verdicts.refusals, &*slot.self_cancelled)));
             iter::once(market)
+                .chain(supplement)
                 .chain(verdicts)
                 .chain(archive)
                 .chain(extension)
@@ -131,8 +134,8 @@ impl Cell {
         let log = (self.ledger_log != LedgerLog::default()).then(|| bytes(&self.ledger_log));
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
-        let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks());
         let payments = (!self.payments.is_empty()).then(|| self.payments.chunks(self.format));
+        let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks(self.format));
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
             | payments.as_ref().map_or(0, |_| HAS_PAYMENTS)
@@ -210,6 +213,9 @@ impl Cell {
         let mut markets = Markets::default();
         for _ in 0..count {
             let (id, mut market, funding): (MarketId, Market, Funding) = take(rest, "markets")?;
+            if format >= format::MARKET_SAFEGUARDS {
+                market.restore_supplement(take(rest, "market supplement")?);
+            }
             let mut verdicts =
                 if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
             let mut archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
@@ -261,7 +267,8 @@ impl Cell {
         let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };
         let protections = protections.map_err(|e| format!("the snapshot's limits are unreadable: {e}"))?;
         let cases = if flags & HAS_CASES > 0 { Arc::new(take(rest, "cases")?) } else { Arc::default() };
-        let sportsbook = if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest) } else { Ok(Sportsbook::default()) };
+        let sportsbook =
+            if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest, format) } else { Ok(Sportsbook::default()) };
         let sportsbook = sportsbook.map_err(|e| format!("the snapshot's sportsbook is unreadable: {e}"))?;
         sportsbook.count_stakes(&mut wallets);
         let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest, format) } else { Ok(Payments::default()) };

@@ -2,11 +2,14 @@
 //!
 //! - `placing`: a new ticket's checks and its bet delay.
 //! - `reserving`: from there to its acceptance or refusal.
+//! - `booking`: the same for a ticket with a booking, whose cell serves the bet delay.
 //! - `settling`: outcomes, returns and corrections.
 //! - `money`: stakes and payouts.
-//! - `offers`: the market's side.
+//! - `offers`, `legs`: the market's side.
 //! - `views`: reads.
 
+mod booking;
+mod legs;
 mod money;
 mod offers;
 mod placing;
@@ -21,7 +24,7 @@ use crate::domain::{
     command::{Message, Verdict},
     format,
     oversight::admin::HOME,
-    sportsbook::{BookCommand, BookMessage},
+    sportsbook::{BookCommand, BookMessage, Race},
     types::Refusal,
 };
 
@@ -51,14 +54,31 @@ impl Cell {
     }
 
     pub(super) fn book_message(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, message: BookMessage) {
+        if matches!(message, BookMessage::Ask { .. } | BookMessage::OutcomeWith(..)) {
+            self.raise(format::BOOK_SAFEGUARDS, ctx.stamp);
+        }
         match message {
             BookMessage::Reserve(reservation) => self.reserve_leg(ctx, from, reservation),
             BookMessage::Reserved { ticket, leg, exposure, related, deducted } => {
                 self.leg_reserved(ctx, ticket, leg, exposure, related, deducted);
             }
-            BookMessage::Declined { ticket, leg, refusal } => self.refuse_ticket(ctx, ticket, refusal, Some(leg)),
+            BookMessage::Declined { ticket, leg, refusal } => self.leg_failed(ctx, ticket, refusal, Some(leg)),
             BookMessage::Release(exposures) => self.release_risk(exposures),
-            BookMessage::Outcome(market, outcome) => self.learn_outcome(ctx, market, outcome),
+            BookMessage::Outcome(market, outcome) => self.learn_outcome(ctx, market, outcome, Race::default()),
+            BookMessage::OutcomeWith(market, outcome, race) => self.learn_outcome(ctx, market, outcome, race),
+            BookMessage::Ask { ticket, leg, risk, question } => {
+                let answer = self.answer_leg(ctx.stamp, from, ticket, leg, risk, question);
+                self.send_to_book(
+                    ctx,
+                    from,
+                    answer.unwrap_or_else(|refusal| BookMessage::Declined { ticket, leg, refusal }),
+                );
+            }
+            BookMessage::Booked { ticket, leg, risk, related, terms } => {
+                self.leg_booked(ctx, ticket, leg, risk, related, terms)
+            }
+            BookMessage::Quoted { ticket, leg, price } => self.leg_quoted(ctx, ticket, leg, price),
+            BookMessage::Raised { ticket, leg, risk } => self.leg_raised(ctx, ticket, leg, risk),
             // An older snapshot format could not store them.
             BookMessage::Terms(_) if self.format < format::SPORTSBOOK => {}
             BookMessage::Terms(terms) => self.sportsbook.house.terms = terms,

@@ -25,6 +25,8 @@ pub enum Needed {
     /// This amount from the wallet, as attempt 1. If it is zero, execute the instruction directly. It is also zero if
     /// the rules refuse the instruction, so that executing it stores the refusal.
     Funds(Minor),
+    /// Nothing: it waits in a firm delay until this time.
+    Delayed(Stamp),
 }
 
 impl Cell {
@@ -168,13 +170,16 @@ impl Cell {
             DedupLookup::New => {}
         }
         let Some(slot) = self.markets.get(&instruction.market()) else { return Needed::Funds(Minor::ZERO) };
+        if let Some(repeat) = self.delayed_until(instruction).transpose() {
+            return repeat.map_or_else(|refusal| Needed::Verdict(Err(refusal)), Needed::Delayed);
+        }
         if let Some(pending) = slot.funding.pending(key) {
             if pending.instruction != *instruction {
                 return Needed::Verdict(Err(Refusal::ReferenceReused));
             }
             return Needed::More { short: pending.short, attempt: pending.attempt };
         }
-        if self.check_terms(&slot.market, instruction).is_err() {
+        if self.check_terms(&slot.market, instruction).and(slot.market.check_delay_rules(instruction)).is_err() {
             return Needed::Funds(Minor::ZERO);
         }
         let exposure = match instruction.action() {

@@ -1,7 +1,7 @@
 //! Data structures that hold no exchange rules.
 //!
 //! - [`buckets`], [`index`]: copy-on-write maps. [`packed`]: a list of encoded values. [`participants`]: a set of accounts.
-//! - [`paging`]: keyset pagination. [`prefetch`]: CPU cache hints.
+//! - [`paging`]: keyset pagination. [`prefetch`]: CPU cache hints. [`shared`]: the encoding of an `Arc`.
 
 pub mod buckets;
 pub(super) mod index;
@@ -9,3 +9,4 @@ pub mod packed;
 pub mod paging;
 pub(super) mod participants;
 pub(super) mod prefetch;
+pub(crate) mod shared;

@@ -2,6 +2,8 @@
 //!
 //! Nothing is ever undone. Every order is checked before the first is placed, and the margin must cover them all as if
 //! they rested. A fill or cancel never raises an exposure, so no order can then fail for money.
+//!
+//! After a firm delay the book refuses no batch, since its sender could arrange that. It only kills single orders.
 
 use smallvec::SmallVec;
 
@@ -27,7 +29,7 @@ type CheckedOrders = SmallVec<[(OrderRequest, Checked); 1]>;
 impl Market {
     /// As [`Market::exposure_with`], for a [valid](Batch::validate) batch.
     pub(crate) fn exposure_with_batch(&self, batch: &Batch) -> Result<Minor, BatchRefusal> {
-        Ok(self.exposure_if_all_open(self.account_number(batch.account), &self.check_batch(batch)?))
+        Ok(self.exposure_if_all_open(self.account_number(batch.account), &self.check_batch(batch, false)?))
     }
 
     /// As [`Market::place`], for a [valid](Batch::validate) batch, with consecutive ids. Returns the first order.
@@ -40,7 +42,8 @@ impl Market {
         out: &mut Changes,
     ) -> Result<(OrderView, SelfCancels), PlaceError> {
         self.begin(out);
-        let orders = self.check_batch(batch).map_err(|refused| refused.refusal)?;
+        let has_waited = self.has_firm_delay();
+        let orders = self.check_batch(batch, has_waited).map_err(|refused| refused.refusal)?;
         let account = self.account_number(batch.account);
         let (margin, after) = (self.margin_of(account), self.exposure_if_all_open(account, &orders));
         self.check_caps(margin, after, event_exposure_others)?;
@@ -59,7 +62,7 @@ impl Market {
             self.label_newest(&given.refs);
             if given.order_type != OrderType::Limit {
                 self.note_sp_order(number);
-            } else if self.is_killed(order, *checked) {
+            } else if self.is_killed(order, *checked, has_waited) {
                 self.withdraw_rest(number, WithdrawReason::Cancelled, out);
             } else {
                 self.execute(number, order, out);
@@ -73,36 +76,50 @@ impl Market {
         Ok((self.order_view(first), self_cancels))
     }
 
-    fn check_batch(&self, batch: &Batch) -> Result<CheckedOrders, BatchRefusal> {
+    pub(super) fn check_batch(&self, batch: &Batch, has_waited: bool) -> Result<CheckedOrders, BatchRefusal> {
         self.accepts_orders()?;
         let mut orders = CheckedOrders::new();
         for (order, given) in batch.requests().zip(&batch.orders) {
             let blame = |refusal| BatchRefusal { refusal, index: Some(order.index) };
-            let checked = self.check_in_batch(&order, given.order_type).map_err(blame)?;
+            let checked = self.check_in_batch(&order, given.order_type, has_waited).map_err(blame)?;
             orders.push((order, checked));
         }
         self.check_volume(orders.iter().map(|(order, _)| order.size).sum())?;
         Ok(orders)
     }
 
-    fn check_in_batch(&self, order: &OrderRequest, order_type: OrderType) -> Result<Checked, Refusal> {
+    fn check_in_batch(
+        &self,
+        order: &OrderRequest,
+        order_type: OrderType,
+        has_waited: bool,
+    ) -> Result<Checked, Refusal> {
         if order_type != OrderType::Limit {
             return self.check_sp_order(order, order_type);
         }
         // A refused batch costs its sender nothing, so checking it plans only the first order's route.
         let offers = if order.index == 0 { Offers::All } else { Offers::Direct };
-        let mut checked = self.check_limit_order(order, offers)?;
+        let mut checked = if has_waited {
+            self.check_limit_order(&OrderRequest { post_only: false, ..order.clone() }, offers)?
+        } else {
+            self.check_limit_order(order, offers)?
+        };
         if order.post_only {
             checked.flags.set(Flags::POST_ONLY);
         }
-        if self.gains_by_rounding(order, checked, offers) { Err(Refusal::InvalidProfitRatio) } else { Ok(checked) }
+        if !has_waited && self.gains_by_rounding(order, checked, offers) {
+            Err(Refusal::InvalidProfitRatio)
+        } else {
+            Ok(checked)
+        }
     }
 
-    /// The conditions that depend on the book, which the batch's earlier orders may have changed.
-    fn is_killed(&self, order: &OrderRequest, checked: Checked) -> bool {
+    /// The conditions that depend on the book, which the batch's earlier orders or its delay may have changed.
+    fn is_killed(&self, order: &OrderRequest, checked: Checked, has_waited: bool) -> bool {
         let would_take = || order.post_only && self.would_match(self.taker(order, checked));
         self.lacks_offers(order, checked)
-            || (order.index > 0 && (would_take() || self.gains_by_rounding(order, checked, Offers::All)))
+            || ((order.index > 0 || has_waited)
+                && (would_take() || self.gains_by_rounding(order, checked, Offers::All)))
     }
 
     fn gains_by_rounding(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked, offers: Offers) -> bool {
@@ -110,7 +127,7 @@ impl Market {
             && self.rounds_away(order.account, runner, tick, order.size, offers, format::BETTING_PRODUCTS)
     }
 
-    fn exposure_if_all_open(&self, account: Option<u32>, orders: &[(OrderRequest, Checked)]) -> Minor {
+    pub(super) fn exposure_if_all_open(&self, account: Option<u32>, orders: &[(OrderRequest, Checked)]) -> Minor {
         if let [(order, checked)] = orders {
             // Needs no copy of the positions.
             return self.exposure_if_open(account, *checked, order.side, order.size);

@@ -2,9 +2,10 @@
 
 use super::Market;
 use crate::domain::{
-    sportsbook::{Outcome, deduction},
+    listing::options::NonRunners,
+    sportsbook::{LegTerms, Outcome, Race, deduction},
     trading::ladder::Tick,
-    types::{Minor, Refusal, RunnerId, Side},
+    types::{MarketStatus, Minor, Refusal, RunnerId, Side},
 };
 
 impl Market {
@@ -20,6 +21,31 @@ impl Market {
 
     pub(in crate::domain) fn require_runner(&self, runner: RunnerId) -> Result<(), Refusal> {
         self.live_runner(runner).map(drop)
+    }
+
+    pub(in crate::domain) fn live_runners(&self) -> impl Iterator<Item = RunnerId> {
+        self.runners.iter().filter(|runner| runner.is_live()).map(|runner| runner.id)
+    }
+
+    /// The epoch of an open market, or the one that it will have if it opens next.
+    pub(in crate::domain) fn trading_epoch(&self) -> u64 {
+        self.epoch + u64::from(self.status != MarketStatus::Open)
+    }
+
+    pub(in crate::domain) fn race(&self) -> Race {
+        Race { factors: self.supplement.factors.clone(), order: self.supplement.finishing_order.clone() }
+    }
+
+    pub(in crate::domain) fn leg_terms(&self, is_handicap: bool, is_fed: bool) -> LegTerms {
+        LegTerms {
+            removals: self.runners.len() as u16 - self.live,
+            runners: self.live,
+            may_shrink: self.non_runners != NonRunners::None,
+            is_handicap,
+            is_fed,
+            delay_ms: self.bet_delay_ms(),
+            is_firm: self.has_firm_delay(),
+        }
     }
 
     pub(in crate::domain) fn outcome(&self) -> Outcome {

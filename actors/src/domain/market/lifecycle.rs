@@ -15,13 +15,14 @@ impl Market {
     /// Starts or resumes accepting orders.
     ///
     /// # Errors
-    /// If the market is closed or reconciling.
+    /// If the market is closed or reconciling, or has missed its start and is not in play.
     pub fn open(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {
             MarketStatus::Closed => Err(Refusal::MarketClosed),
             MarketStatus::Open => Ok(()),
             _ if self.reconciling() => Err(Refusal::Reconciling),
+            _ if self.supplement.has_missed_start && !self.in_play => Err(Refusal::WrongState),
             MarketStatus::Inactive | MarketStatus::Suspended => {
                 self.enter_status(MarketStatus::Open, out);
                 Ok(())

@@ -1,11 +1,13 @@
 //! The margin that an account needs: its exposure, or its [reserve](crate::domain::trading::reserve) in a covered market.
 
+use serde::{Deserialize, Serialize};
+
 use super::{Market, orders::Account};
 use crate::domain::{
     listing::options::NonRunners,
     trading::{
         position::{Outcomes, Position, Positions, cost},
-        reserve::Stakes,
+        reserve::{Removals, Stakes},
     },
     types::{Minor, Side},
 };
@@ -15,10 +17,11 @@ use crate::domain::{
 pub(super) struct MarginRule {
     outcomes: Outcomes,
     covered: bool,
+    removals: Removals,
 }
 
 /// An order's unmatched size changes from `before` to `after`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Resize {
     pub runner: u16,
     pub side: Side,
@@ -30,12 +33,12 @@ pub(super) struct Resize {
 }
 
 impl Resize {
-    fn apply_to(self, stakes: &mut Stakes) {
+    fn apply_to(self, stakes: &mut Stakes, removals: Removals) {
         let Self { runner, side, price, before, after, on_close } = self;
         if on_close && side == Side::Lay {
-            stakes.add_unpriced_lay(runner, price, after - before);
+            stakes.add_unpriced_lay(runner, price, after - before, removals);
         } else {
-            stakes.add_unmatched(runner, side, price, after - before);
+            stakes.add_unmatched(runner, side, price, after - before, removals);
         }
     }
 }
@@ -62,7 +65,7 @@ impl MarginRule {
         let Resize { side, price, before, after, .. } = change;
         position.reopen(side, cost(side, before, price), cost(side, after, price));
         if self.covered {
-            change.apply_to(stakes);
+            change.apply_to(stakes, self.removals);
         }
     }
 
@@ -94,14 +97,18 @@ impl Market {
             // A reserve cannot count on a listed runner to win: that runner may be removed.
             complete: self.definition.complete && !covered,
         };
-        MarginRule { outcomes, covered }
+        MarginRule { outcomes, covered, removals: self.removals_left() }
+    }
+
+    pub(super) fn removals_left(&self) -> Removals {
+        self.supplement.scales_reserve.then(|| self.live.saturating_sub(1))
     }
 
     pub(super) fn exposure_of(&self, account: &Account) -> Minor {
-        self.margin_rule().margin(&account.positions, &account.stakes)
+        self.margin_rule().margin(&account.positions, &account.stakes).max(self.supplement.delays.floor(account.id))
     }
 
-    /// Derives every account's stakes from the fills and the unmatched orders.
+    /// Derives every account's stakes from the fills, and the unmatched and delayed orders.
     pub(super) fn rebuild_stakes(&mut self) {
         if !self.is_covered() {
             return;
@@ -109,15 +116,15 @@ impl Market {
         for account in self.accounts.iter_mut() {
             account.stakes = Stakes::default();
         }
-        for order in self.orders.iter() {
-            order
-                .resize(Minor::ZERO, order.remaining())
-                .apply_to(&mut self.accounts.at_mut(order.account as usize).stakes);
+        let removals = self.removals_left();
+        let unmatched = self.orders.iter().map(|order| (order.account, order.resize(Minor::ZERO, order.remaining())));
+        for (account, resize) in unmatched.chain(self.supplement.delays.claims()) {
+            resize.apply_to(&mut self.accounts.at_mut(account as usize).stakes, removals);
         }
         for fill in self.runners.iter().flat_map(|runner| runner.fills.iter()) {
             for order in [fill.back, fill.lay].map(|number| &self.orders[number.0 as usize]) {
                 let stakes = &mut self.accounts.at_mut(order.account as usize).stakes;
-                stakes.add_fill(order.runner, order.side, fill.price, fill.stake);
+                stakes.add_fill(order.runner, order.side, fill.price, fill.stake, removals);
             }
         }
     }

@@ -92,7 +92,8 @@ impl Market {
         let &Order { account, runner, side, .. } = self.order_ref(number);
         self.account_mut(account).positions.get_mut(runner).fill(side, stake, fill_liability);
         if self.is_covered() {
-            self.account_mut(account).stakes.add_fill(runner, side, price, stake);
+            let removals = self.removals_left();
+            self.account_mut(account).stakes.add_fill(runner, side, price, stake, removals);
         }
     }
 
@@ -192,7 +193,8 @@ impl Market {
         let rule = self.margin_rule();
         for &number in &out.touched.accounts {
             let account = self.accounts.at_mut(number as usize);
-            let exposure = rule.margin(&account.positions, &account.stakes);
+            let exposure =
+                rule.margin(&account.positions, &account.stakes).max(self.supplement.delays.floor(account.id));
             let excess = account.margin - exposure;
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);

@@ -7,10 +7,12 @@ use super::{
     check::Checked,
     matching::WithdrawReason,
     orders::{Flags, HOUSE, Order},
+    route::{Offers, Taker},
 };
 use crate::domain::{
-    trading::book::OrderNo,
-    types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Side},
+    format::MARKET_SAFEGUARDS,
+    trading::{book::OrderNo, ladder::Tick},
+    types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Refusal, Side},
 };
 
 /// A new price for an order's unmatched part, which is cancelled and becomes a new order under `reference`.
@@ -39,6 +41,11 @@ impl<'a> NewOrder<'a> {
     pub fn of(order: &'a OrderRequest, id: OrderId, placed: u64, account: u32) -> Self {
         let OrderRequest { side, size, ref reference, index, .. } = *order;
         Self { id, placed, account, side, size, reference, index }
+    }
+
+    fn replacing(old: &Order, request: &'a ReplaceRequest, id: OrderId, placed: u64) -> Self {
+        let ReplaceRequest { ref reference, index, .. } = *request;
+        Self { id, placed, account: old.account, side: old.side, size: old.remaining(), reference, index }
     }
 }
 
@@ -96,24 +103,50 @@ impl Market {
         self.check_caps(margin, after, event_exposure_others)?;
         self.check_funds(margin, after, funded)?;
 
-        let &Order { account, side, .. } = self.order_ref(old);
-        let size = self.order_ref(old).remaining();
+        let new = NewOrder::replacing(self.order_ref(old), request, new_id, stamp);
         self.withdraw_rest(old, WithdrawReason::Cancelled, out);
-        let new = NewOrder {
-            id: new_id,
-            placed: stamp,
-            account,
-            side,
-            size,
-            reference: &request.reference,
-            index: request.index,
-        };
+        Ok(self.succeed(old, new, checked, funded, out))
+    }
+
+    /// Completes a replacement after its [firm delay](Self::delay), which has taken `size` off the book and kept the
+    /// margin for it.
+    pub(crate) fn replace_delayed(
+        &mut self,
+        new_id: OrderId,
+        request: &ReplaceRequest,
+        size: Minor,
+        out: &mut Changes,
+    ) -> Result<OrderView, Refusal> {
+        self.begin(out);
+        let number = self.order_number(request.order).ok_or(Refusal::UnknownOrder)?;
+        let (old, tick) = (self.order_ref(number), Tick::of_price(request.price).ok_or(Refusal::InvalidOdds)?);
+        if old.flags.has(Flags::POST_ONLY) && self.would_match(Taker { limit: tick, size, ..old.into() }) {
+            return Err(Refusal::WouldMatch);
+        }
+        if old.side == Side::Lay
+            && self.rounds_away(request.account, old.runner, tick, size, Offers::All, MARKET_SAFEGUARDS)
+        {
+            return Err(Refusal::InvalidProfitRatio);
+        }
+        let new = NewOrder { size, ..NewOrder::replacing(old, request, new_id, out.now) };
+        Ok(self.succeed(number, new, Checked { tick, ..old.checked() }, Minor::ZERO, out))
+    }
+
+    /// Records, matches and rests the successor of an order that has left the book.
+    fn succeed(
+        &mut self,
+        old: OrderNo,
+        new: NewOrder<'_>,
+        checked: Checked,
+        funded: Minor,
+        out: &mut Changes,
+    ) -> OrderView {
         let number = self.record_order(new, checked, funded, out);
         self.label_newest(&self.refs_of(old));
         self.cross(number, out);
         self.rest(number, out);
         self.finish(out, false);
-        Ok(self.order_view(number))
+        self.order_view(number)
     }
 
     /// Keeps an order post-only across replacements. The cell calls this separately, because older

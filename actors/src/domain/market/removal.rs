@@ -52,6 +52,10 @@ impl Market {
             self.status = MarketStatus::Suspended;
         }
         self.epoch += 1;
+        self.drop_claims();
+        if format >= format::MARKET_SAFEGUARDS {
+            self.supplement.factors.push(factor);
+        }
         self.withdraw_all(out, |order| match order.side {
             _ if order.runner == number => Some(WithdrawReason::Lapsed(LapseReason::RunnerRemoved)),
             Side::Lay => Some(WithdrawReason::Cancelled),

@@ -4,6 +4,8 @@
 //! rounded down, and the remainder goes to the house at the end, which returns clearing to zero. A correction reverses
 //! the previous postings, including commission and rounding, and then adds its own.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -19,9 +21,9 @@ use crate::domain::{
     reads::cleared::ClearedAmounts,
     trading::{
         book::{Book, OrderNo},
-        settlement::{Shares, commission},
+        settlement::{Shares, commission, share_of_places},
     },
-    types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
+    types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId, WinFraction},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +79,7 @@ impl Market {
         let shares = self.shares(&result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
+        self.drop_claims();
         self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed(LapseReason::MarketClosed)));
         self.abandon_starting_prices(out);
         self.settle_by(result, shares);
@@ -223,13 +226,35 @@ impl Market {
     }
 
     fn shares(&self, result: &MarketResult) -> Result<Option<Shares>, Refusal> {
-        let MarketResult::Fractions(fractions) = result else { return Ok(None) };
+        let fractions = match result {
+            MarketResult::Void => return Ok(None),
+            MarketResult::Fractions(fractions) => fractions,
+            MarketResult::FinishingOrder(order) if self.fits(order) => &self.fractions_of(order),
+            MarketResult::FinishingOrder(_) => return Err(Refusal::InvalidResult),
+        };
         let runners: Vec<(RunnerId, bool)> = self.runners.iter().map(|r| (r.id, r.is_live())).collect();
         let winners = usize::from(self.definition.winners);
         Shares::check(fractions, &runners, winners, self.definition.complete).map(Some)
     }
 
+    /// Whether the order names only live runners, each once, and only its last position is empty.
+    fn fits(&self, order: &[Vec<RunnerId>]) -> bool {
+        let mut seen = BTreeSet::new();
+        order.split_last().is_some_and(|(_, earlier)| earlier.iter().all(|tied| !tied.is_empty()))
+            && order.iter().flatten().all(|runner| self.live_runner(*runner).is_ok() && seen.insert(runner))
+    }
+
+    fn fractions_of(&self, order: &[Vec<RunnerId>]) -> Vec<(RunnerId, WinFraction)> {
+        let live = self.runners.iter().filter(|runner| runner.is_live());
+        live.map(|runner| (runner.id, share_of_places(order, self.definition.winners.into(), runner.id))).collect()
+    }
+
     fn settle_by(&mut self, result: MarketResult, shares: Option<Shares>) {
+        let (result, order) = match result {
+            MarketResult::FinishingOrder(order) => (MarketResult::Fractions(self.fractions_of(&order)), order),
+            result => (result, Vec::new()),
+        };
+        self.supplement.finishing_order = order;
         let was_void = self.settlement.is_void();
         self.settlement.result = Some(result);
         self.settlement.version += 1;

@@ -40,6 +40,8 @@ pub enum Deadline {
     Ticket(TicketId),
     /// The next step of reviewing tickets after an outcome.
     TicketStep,
+    /// Firm delays in this market end.
+    Delay(MarketId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

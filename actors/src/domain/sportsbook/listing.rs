@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
-use super::{Derivation, Exposure, FeedOdds, OddsSource, Offer, Outcome, PRICES, RunnerRisk};
+use super::{Derivation, Exposure, FeedOdds, LegRisk, OddsSource, Offer, Outcome, PRICES, RunnerRisk};
 use crate::domain::{
     market::Market,
     types::{MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
@@ -22,6 +22,19 @@ pub(in crate::domain) struct Listing {
     pub subscribers: BTreeSet<CellId>,
     /// The market's outcome after its latest change.
     pub outcome: Outcome,
+    #[serde(skip)]
+    pub supplement: ListingSupplement,
+}
+
+/// A listing's state from [`BOOK_SAFEGUARDS`](crate::domain::format::BOOK_SAFEGUARDS) on.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::domain) struct ListingSupplement {
+    /// The [trading epoch](Market::trading_epoch) in which the offer was set.
+    pub ceilings_epoch: u64,
+    /// Once a leg has had standard each-way terms: whether any had those of a handicap.
+    pub standard_terms: Option<bool>,
+    /// The finishing order that subscribers were told.
+    pub order: Vec<Vec<RunnerId>>,
 }
 
 impl Listing {
@@ -43,6 +56,29 @@ impl Listing {
     pub fn related(&self, market: &Market) -> Vec<Reference> {
         let named = self.offer.as_ref().map(|offer| offer.related.clone()).filter(|keys| !keys.is_empty());
         named.unwrap_or_else(|| Vec::from_iter(Reference::new(&format!("event-{}", market.definition().event))))
+    }
+
+    /// As [`related`](Self::related), where a named key replaces the event's only if it names a part of the event.
+    pub fn related_with_event(&self, market: &Market) -> Vec<Reference> {
+        let (mut keys, event) = (self.related(market), format!("event-{}", market.definition().event));
+        let is_own = |key: &Reference| {
+            key.as_str().strip_prefix(&event).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+        };
+        if !keys.iter().any(is_own) {
+            keys.extend(Reference::new(&event));
+        }
+        keys
+    }
+
+    /// Reserves against both limits, or neither.
+    pub fn reserve_both(&mut self, leg: LegRisk) -> Result<(), Refusal> {
+        let offer = self.offer.as_ref().ok_or(Refusal::NotOffered)?;
+        let limits = RunnerRisk { singles: offer.singles_limit, multiples: offer.multiples_limit };
+        let room = limits.beyond(self.risks.get(&leg.runner).copied().unwrap_or_default());
+        if leg.risk.beyond(room) != RunnerRisk::default() {
+            return Err(Refusal::LiabilityLimit);
+        }
+        leg.exposures().try_for_each(|exposure| self.reserve(exposure))
     }
 
     pub fn reserve(&mut self, exposure: Exposure) -> Result<(), Refusal> {

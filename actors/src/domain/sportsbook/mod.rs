@@ -6,19 +6,25 @@
 //! - `ticket`: the request, and the ticket with its legs.
 //! - `returns`: stakes, returns and Rule 4.
 //! - `offer`: what the operator sets for the house and for a market.
+//! - `board`: what an offer quotes, by `sure_profit` and `each_way`.
 //! - `protocol`: commands and messages.
-//! - `tickets`, `filed`: the state of an account's cell. `listing`: that of a market's cell.
+//! - `tickets`, `booking`, `filed`: the state of an account's cell. `listing`: that of a market's cell.
 
+pub(super) mod board;
+pub(super) mod booking;
+mod each_way;
 mod filed;
 pub(super) mod listing;
 mod offer;
 mod protocol;
 mod returns;
 pub(super) mod state;
+mod sure_profit;
 mod ticket;
 pub(super) mod tickets;
 
 pub use self::{
+    board::Withheld,
     filed::{TicketSearch, TicketSheet},
     offer::{
         Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView, RELATED_MAX,
@@ -30,4 +36,9 @@ pub use self::{
         LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketId, TicketRequest,
         TicketStatus,
     },
+};
+#[doc(hidden)]
+pub use self::{
+    each_way::standard_terms,
+    protocol::{LegQuestion, LegRisk, LegTerms, Race},
 };

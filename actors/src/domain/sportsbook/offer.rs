@@ -18,7 +18,7 @@ pub const RELATED_MAX: usize = 8;
 /// The limits that every cell applies to its accounts' tickets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HouseTerms {
-    /// Each cell keeps its open risk within this plus its own result so far.
+    /// Each cell keeps its open risk within this plus its own result so far, and that of multiples within half of it.
     pub bankroll: Minor,
     /// The least total stake of a ticket.
     pub min_stake: Minor,
@@ -69,11 +69,12 @@ impl std::iter::Sum for HouseTotals {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offer {
     pub source: OddsSource,
-    /// The most risk on one runner from tickets with one leg.
+    /// The most risk on one runner from lines with one leg.
     pub singles_limit: Minor,
-    /// The same for all other tickets. Each leg is charged its ticket's whole risk.
+    /// The same for all other lines. Each leg is charged the whole risk of its ticket's.
     pub multiples_limit: Minor,
-    /// A ticket may not have two legs with a common key. If empty, the one key is `event-ID`.
+    /// A ticket may not have two legs with a common key. The market also has the key `event-ID`, unless one of these
+    /// begins with `event-ID-` and so names a part of the event.
     pub related: Vec<Reference>,
     pub each_way: Option<EachWay>,
 }
@@ -95,14 +96,15 @@ pub struct Derivation {
     /// The most ticks between the two sides at that depth.
     pub max_spread: u16,
     /// Each runner's highest price, since a customer can stage a thin book. A runner without one has no price.
+    /// They end with the market's epoch.
     pub ceilings: Vec<(RunnerId, u32)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EachWay {
-    /// The market of the same event that decides the place part.
+    /// The market of the same event that decides the place part. See also [`EachWay::STANDARD`].
     pub place_market: MarketId,
-    /// The place part pays the winnings divided by this: 4 or 5.
+    /// The place part pays the winnings divided by this: 4 or 5, or 1 where standard terms are win only.
     pub divisor: u8,
 }
 
@@ -206,6 +208,16 @@ pub struct OfferView {
 pub struct RunnerRisk {
     pub singles: Minor,
     pub multiples: Minor,
+}
+
+impl RunnerRisk {
+    /// How much more than `other` it is against each limit.
+    pub(in crate::domain) fn beyond(self, other: Self) -> Self {
+        Self {
+            singles: (self.singles - other.singles).or_zero(),
+            multiples: (self.multiples - other.multiples).or_zero(),
+        }
+    }
 }
 
 fn amount(field: &str, value: Minor, min: i64) -> Result<(), InvalidField> {

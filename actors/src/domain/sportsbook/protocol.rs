@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, TicketId, TicketRequest};
+use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, RunnerRisk, TicketId, TicketRequest};
 use crate::domain::{
     ordering::batch::BatchRefusal,
     types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
@@ -28,6 +28,8 @@ pub enum BookCommand {
     /// let only those tickets through whose legs have improved during the delay.
     Hold(PricedTicket),
     /// Continues a held ticket with the prices after the delay. A ticket that is not held stays as it is.
+    ///
+    /// [From format 12 on](crate::domain::format::BOOK_SAFEGUARDS), no new ticket is held: its cell serves the delay.
     Confirm(PricedTicket),
 }
 
@@ -63,6 +65,72 @@ pub enum BookMessage {
     Outcome(MarketId, Outcome),
     /// The first cell to every other.
     Terms(HouseTerms),
+    /// The successor of `Reserve`, for a ticket with a booking. A cell that gets this or a later variant takes up
+    /// [their format](crate::domain::format::BOOK_SAFEGUARDS), which every node supports once one cell has it.
+    Ask { ticket: TicketId, leg: u8, risk: LegRisk, question: LegQuestion },
+    /// The answer to [`LegQuestion::Reserve`]. The ticket's cell must release `risk`, as for `Reserved`.
+    Booked { ticket: TicketId, leg: u8, risk: LegRisk, related: Vec<Reference>, terms: LegTerms },
+    /// The answer to [`LegQuestion::Quote`].
+    Quoted { ticket: TicketId, leg: u8, price: u32 },
+    /// The answer to [`LegQuestion::Raise`], with risk to release as well.
+    Raised { ticket: TicketId, leg: u8, risk: LegRisk },
+    /// The successor of `Outcome`.
+    OutcomeWith(MarketId, Outcome, Race),
+}
+
+/// What a ticket asks of a leg's market. Each can be answered by [`BookMessage::Declined`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LegQuestion {
+    Reserve {
+        terms: PricedLeg,
+        good_until: Stamp,
+    },
+    /// The price now, if the leg's terms stand and the market's bet delay is no longer than the one served.
+    Quote {
+        terms: PricedLeg,
+        delay_ms: u64,
+    },
+    /// More risk for a leg that is reserved.
+    Raise,
+}
+
+/// A leg's risk against both of its runner's limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LegRisk {
+    pub market: MarketId,
+    pub runner: RunnerId,
+    pub risk: RunnerRisk,
+}
+
+impl LegRisk {
+    pub(in crate::domain) fn exposures(self) -> impl Iterator<Item = Exposure> {
+        let Self { market, runner, risk } = self;
+        let parts = [(true, risk.singles), (false, risk.multiples)].into_iter().filter(|(_, risk)| risk.is_positive());
+        parts.map(move |(is_single, risk)| Exposure { market, runner, is_single, risk })
+    }
+}
+
+/// A leg's market at the reservation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LegTerms {
+    /// The numbers of removed and of remaining runners.
+    pub removals: u16,
+    pub runners: u16,
+    /// Whether a runner can be removed.
+    pub may_shrink: bool,
+    pub is_handicap: bool,
+    pub is_fed: bool,
+    pub delay_ms: u64,
+    pub is_firm: bool,
+}
+
+/// What tickets need to know of a market besides its [`Outcome`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Race {
+    /// The reduction factors, in the order of the removals.
+    pub factors: Vec<u32>,
+    /// See [`MarketResult::FinishingOrder`]. Empty if the result has none.
+    pub order: Vec<Vec<RunnerId>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

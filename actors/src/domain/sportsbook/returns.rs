@@ -43,6 +43,18 @@ pub fn deduction(factor: u32) -> u8 {
     SCALE.iter().rfind(|(from, _)| price >= *from).map_or(DEDUCTION_MAX, |(_, percent)| *percent)
 }
 
+/// The Rule 4 deduction for the removals after a leg was struck. Each factor is a share of the market that the earlier
+/// removals left, and is scaled back to the market in which the leg was struck.
+pub(super) fn deductions(factors: &[u32]) -> u8 {
+    let mut left = u64::from(WHOLE_FACTOR);
+    let each = factors.iter().map(|factor| {
+        let share = left * u64::from(*factor) / u64::from(WHOLE_FACTOR);
+        left -= share;
+        u32::from(deduction(share as u32))
+    });
+    each.sum::<u32>().min(DEDUCTION_MAX.into()) as u8
+}
+
 /// The number of lines, with the place lines of an each-way ticket.
 pub fn line_count(legs: usize, sizes: &[u8], each_way: bool) -> u64 {
     let choose = |size: &u8| (0..u64::from(*size)).fold(1, |n, k| n * (legs as u64).saturating_sub(k) / (k + 1));
@@ -84,12 +96,18 @@ impl Ticket {
         if !self.parts().any(|part| self.can_pay(part)) {
             return Some(Minor::ZERO);
         }
-        self.total(Part::result)
+        self.total(&self.legs, &self.sizes, Part::result)
     }
 
     /// The return if every leg wins, or `None` if no amount is that large.
     pub(in crate::domain) fn greatest_return(&self) -> Option<Minor> {
-        self.total(|_, _| Some(WON))
+        self.total(&self.legs, &self.sizes, |_, _| Some(WON))
+    }
+
+    /// The most that the house can lose on some of the lines. The greatest return must be an amount.
+    pub(super) fn risk_of(&self, legs: &[Leg], sizes: &[u8]) -> Minor {
+        let stake = Minor(self.unit.0 * line_count(legs.len(), sizes, self.each_way) as i64);
+        self.total(legs, sizes, |_, _| Some(WON)).expect("a part of the greatest return") - stake
     }
 
     fn parts(&self) -> impl Iterator<Item = Part> {
@@ -102,11 +120,11 @@ impl Ticket {
         self.sizes.iter().any(|size| usize::from(*size) <= alive)
     }
 
-    fn total(&self, result: impl Fn(Part, &Leg) -> Option<LegResult>) -> Option<Minor> {
+    fn total(&self, legs: &[Leg], sizes: &[u8], result: impl Fn(Part, &Leg) -> Option<LegResult>) -> Option<Minor> {
         let (mut sum, mut denominator) = (BigUint::ZERO, BigUint::from(1_u8));
         for part in self.parts() {
-            let values = self.legs.iter().map(|leg| Some(part.value(leg, result(part, leg)?)));
-            let (lines, of) = sum_of_lines(&values.collect::<Option<Vec<_>>>()?, &self.sizes);
+            let values = legs.iter().map(|leg| Some(part.value(leg, result(part, leg)?)));
+            let (lines, of) = sum_of_lines(&values.collect::<Option<Vec<_>>>()?, sizes);
             sum = sum * &of + lines * &denominator;
             denominator *= of;
         }
@@ -138,6 +156,19 @@ mod tests {
             [(0, 0), (6_662, 0), (6_663, 5), (25_000, 25), (50_000, 45), (50_001, 50), (99_999, 90)]
         {
             assert_eq!(deduction(factor), percent, "factor {factor}");
+        }
+    }
+
+    #[test]
+    fn a_later_withdrawal_is_priced_in_the_market_of_the_bet() {
+        for (factors, percent) in [
+            (&[50_000, 50_000][..], 45 + 25),
+            (&[25_000, 66_667], 25 + 45),
+            // The first takes nothing itself, and still makes the second a 2.10 and not a 2.00.
+            (&[5_000, 50_001], 45),
+            (&[80_000, 80_000], 90),
+        ] {
+            assert_eq!(deductions(factors), percent, "{factors:?}");
         }
     }
 

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_raft::plain;
 
 use super::{HouseTerms, HouseTotals, listing::Listing, tickets::Tickets};
 use crate::domain::{
     containers::buckets::{Buckets, Keyed},
+    format::BOOK_SAFEGUARDS,
     types::MarketId,
 };
 
@@ -17,6 +18,8 @@ pub(in crate::domain) struct Sportsbook {
     pub tickets: Tickets,
     /// Only this cell's markets.
     pub listings: Buckets<MarketId, Listing>,
+    /// The part of [`HouseTotals::risk`] that is from multiples. Derived, and not stored.
+    pub multiples_risk: i128,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,17 +46,52 @@ impl Sportsbook {
         self.house == House::default() && self.listings.count() == 0
     }
 
-    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+    /// The format's additions follow the maps, whose values have a fixed encoding.
+    pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
         let Tickets { live, holders, watches } = &self.tickets;
         let house = std::iter::once_with(|| plain::write(&self.house, Vec::new()));
-        house.chain(live.chunks()).chain(holders.chunks()).chain(watches.chunks()).chain(self.listings.chunks())
+        let additions = std::iter::once_with(|| {
+            let bytes = write_parts(live, |live| &live.booking, Vec::new());
+            let bytes = write_parts(watches, |watch| &watch.race, bytes);
+            write_parts(&self.listings, |listing| &listing.supplement, bytes)
+        });
+        let maps = live.chunks().chain(holders.chunks()).chain(watches.chunks()).chain(self.listings.chunks());
+        house.chain(maps).chain(additions.take(usize::from(format >= BOOK_SAFEGUARDS)))
     }
 
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
         let house;
         (house, *bytes) = postcard::take_from_bytes(bytes)?;
-        let tickets =
+        let mut tickets =
             Tickets { live: Buckets::read(bytes)?, holders: Buckets::read(bytes)?, watches: Buckets::read(bytes)? };
-        Ok(Self { house, tickets, listings: Buckets::read(bytes)? })
+        let mut listings: Buckets<MarketId, Listing> = Buckets::read(bytes)?;
+        if format >= BOOK_SAFEGUARDS {
+            read_parts(bytes, &mut tickets.live, |live| &mut live.booking)?;
+            read_parts(bytes, &mut tickets.watches, |watch| &mut watch.race)?;
+            read_parts(bytes, &mut listings, |listing| &mut listing.supplement)?;
+        }
+        let at_risk = tickets.live.iter().filter(|(_, live)| live.is_at_risk);
+        let multiples_risk = at_risk.map(|(_, live)| i128::from(live.multiples_risk().0)).sum();
+        Ok(Self { house, tickets, listings, multiples_risk })
     }
+}
+
+/// Appends one part of each value, in the map's order.
+fn write_parts<K: Keyed, V: Clone, P: Serialize>(
+    map: &Buckets<K, V>,
+    part: impl Fn(&V) -> &P,
+    bytes: Vec<u8>,
+) -> Vec<u8> {
+    map.iter().fold(bytes, |bytes, (_, value)| plain::write(part(value), bytes))
+}
+
+fn read_parts<K: Keyed, V: Clone, P: DeserializeOwned>(
+    bytes: &mut &[u8],
+    map: &mut Buckets<K, V>,
+    part: impl Fn(&mut V) -> &mut P,
+) -> Result<(), postcard::Error> {
+    for key in map.iter().map(|(key, _)| *key).collect::<Vec<_>>() {
+        (*part(map.get_mut(&key).expect("it was listed")), *bytes) = postcard::take_from_bytes(bytes)?;
+    }
+    Ok(())
 }

@@ -113,7 +113,7 @@ pub struct Ticket {
     pub each_way: bool,
     /// The unit times the lines.
     pub stake: Minor,
-    /// The return if every leg wins without a deduction.
+    /// The return if every leg wins without a deduction, at the dearest each-way terms that it can get.
     pub max_return: Minor,
     /// What the account has received by the latest results.
     pub paid: Minor,
@@ -142,7 +142,7 @@ pub struct Leg {
     pub runner: RunnerId,
     /// The accepted price.
     pub price: u32,
-    /// Present in an each-way ticket.
+    /// Present in an each-way ticket. Standard terms name the leg's own market, and their divisor follows its runners.
     pub each_way: Option<EachWay>,
     /// The Rule 4 deduction in percent, for the runners that were removed since the leg was reserved.
     pub deduction: u8,
@@ -163,6 +163,10 @@ impl Leg {
     /// The markets on whose results the leg depends.
     pub fn markets(&self) -> impl Iterator<Item = MarketId> + use<> {
         std::iter::once(self.market).chain(self.each_way.map(|terms| terms.place_market))
+    }
+
+    pub(super) fn has_standard_terms(&self) -> bool {
+        self.each_way.is_some_and(|terms| terms.place_market == self.market)
     }
 }
 

@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    Exposure, LegResult, Outcome, Ticket, TicketId, TicketStatus, filed::FiledTickets, returns::DEDUCTION_MAX,
+    Exposure, LegResult, LegRisk, Outcome, Race, Ticket, TicketId, TicketStatus, booking::Booking, filed::FiledTickets,
+    line_count, returns::DEDUCTION_MAX,
 };
 use crate::domain::{
-    containers::{buckets::Buckets, paging::above},
+    containers::{buckets::Buckets, paging::above, shared},
     ordering::batch::BatchRefusal,
-    types::{AccountId, MarketId, Reference},
+    types::{AccountId, MarketId, Minor, Reference, Refusal},
 };
 
 #[derive(Clone, Debug, Default)]
@@ -40,6 +41,8 @@ pub(in crate::domain) struct LiveTicket {
     pub refusal: Option<BatchRefusal>,
     /// Whether the ticket still holds its stake and its risk. Its first decision ends both.
     pub is_at_risk: bool,
+    #[serde(skip)]
+    pub booking: Option<Booking>,
 }
 
 /// One account's tickets.
@@ -58,6 +61,8 @@ pub(in crate::domain) struct Watch {
     tickets: Arc<BTreeSet<TicketId>>,
     /// The last ticket that has seen this outcome.
     pub visited: Option<TicketId>,
+    #[serde(skip)]
+    pub race: Race,
 }
 
 impl Watch {
@@ -71,6 +76,43 @@ impl LiveTicket {
         let ticket = &self.ticket;
         let (market, runner) = (ticket.legs[leg].market, ticket.legs[leg].runner);
         Exposure { market, runner, is_single: ticket.legs.len() == 1, risk: ticket.risk() }
+    }
+
+    /// What the legs' markets have reserved.
+    pub fn exposures(&self) -> Vec<Exposure> {
+        let Some(booking) = &self.booking else {
+            return (0..self.reserved.len())
+                .filter(|leg| self.reserved[*leg].is_some())
+                .map(|leg| self.exposure(leg))
+                .collect();
+        };
+        let legs = self.ticket.legs.iter().zip(&booking.legs);
+        legs.flat_map(|(leg, booked)| {
+            LegRisk { market: leg.market, runner: leg.runner, risk: booked.charged }.exposures()
+        })
+        .collect()
+    }
+
+    /// The part of the ticket's risk that counts against the bankroll's share for multiples.
+    pub fn multiples_risk(&self) -> Minor {
+        let whole = if self.ticket.legs.len() > 1 { self.ticket.risk() } else { Minor::ZERO };
+        self.booking.as_ref().map_or(whole, |booking| booking.multiples)
+    }
+
+    /// Sets the stake and the greatest return from the prices.
+    pub fn assess(&mut self, max_return: Minor) -> Result<(), Refusal> {
+        let ticket = &mut self.ticket;
+        let greatest = match &self.booking {
+            Some(booking) => booking.dearest(ticket).greatest_return(),
+            None => ticket.greatest_return(),
+        };
+        ticket.max_return = greatest.filter(|greatest| *greatest <= max_return).ok_or(Refusal::ReturnLimit)?;
+        // Every line of the greatest return pays at least its stake, so this cannot overflow.
+        ticket.stake = Minor(ticket.unit.0 * line_count(ticket.legs.len(), &ticket.sizes, ticket.each_way) as i64);
+        if let Some(booking) = &mut self.booking {
+            booking.multiples = booking.risks(ticket)[0].risk.multiples;
+        }
+        Ok(())
     }
 
     pub fn is_accepted(&self) -> bool {
@@ -122,19 +164,8 @@ impl Tickets {
                 _ => self.outcome(terms.place_market).result_of(leg.runner),
             });
         }
-    }
-}
-
-mod shared {
-    use std::sync::Arc;
-
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    pub fn serialize<T: Serialize, S: Serializer>(value: &Arc<T>, to: S) -> Result<S::Ok, S::Error> {
-        T::serialize(value, to)
-    }
-
-    pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Arc<T>, D::Error> {
-        T::deserialize(from).map(Arc::new)
+        for (leg, terms) in live.ticket.legs.iter_mut().zip(live.booking.iter().flat_map(Booking::terms)) {
+            terms.update(leg, &self.watches.get(&leg.market).expect("it was read above").race);
+        }
     }
 }

@@ -1,8 +1,13 @@
 //! The reserve: the margin of a [`Covered`](crate::domain::listing::options::NonRunners::Covered) market, which no non-runner can raise.
 //!
 //! A removal voids one runner's bets and shortens the prices of the others. So winnings on one runner cover nothing on
-//! another, and a back covers a lay only up to its own price. That suffices because a reduction keeps prices in order
-//! and never widens the gap between two of them. `docs/exchange-rules.md` gives the formula with examples.
+//! another. What an account can lose if a runner wins has two bounds, and the lesser one counts:
+//!
+//! - [By price](Levels::loss_by_price): a back covers a lay only up to its own price. That suffices because a reduction
+//!   keeps prices in order and never widens the gap between two of them.
+//! - [By scale](Levels::loss_by_scale), with one winner: reductions multiply all prices by one factor, but for rounding.
+//!
+//! `docs/exchange-rules.md` gives the formulas with examples.
 
 use smallvec::SmallVec;
 
@@ -12,11 +17,27 @@ use crate::domain::types::{Minor, Side};
 /// Odds of 1.00 in hundredths. Winnings are exact for stakes that are multiples of it.
 const PAR: u32 = 100;
 
-/// One account's net stake on one runner by price: matched backs minus matched and unmatched lays.
+/// The number of removals that can still reduce a runner's prices, or `None` if the bound by scale does not apply.
+pub(crate) type Removals = Option<u16>;
+
+/// One account's stakes on one runner at one price.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Level {
+    price: u32,
+    /// The number of matched backs of at least [`PAR`], and their stakes. A smaller one covers nothing.
+    back_fills: u32,
+    backs: Minor,
+    /// The same, with each rounded down to a multiple of [`PAR`].
+    whole_backs: Minor,
+    /// Matched and unmatched.
+    lays: Minor,
+}
+
+/// One account's stakes on one runner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Levels {
-    /// Lowest price first. No stake is zero.
-    net: SmallVec<[(u32, Minor); 1]>,
+    /// Lowest price first. None is empty.
+    levels: SmallVec<[Level; 1]>,
     /// Liabilities, in hundredths, of lays whose price is not known yet, so that no back covers them.
     unpriced: i128,
     /// The most that the account loses if the runner wins, after any reductions. Cached from the other fields.
@@ -24,24 +45,70 @@ struct Levels {
 }
 
 impl Levels {
-    fn add(&mut self, price: u32, stake: Minor) {
-        match self.net.binary_search_by_key(&price, |&(price, _)| price) {
-            Ok(at) if self.net[at].1 + stake == Minor::ZERO => _ = self.net.remove(at),
-            Ok(at) => self.net[at].1 += stake,
-            Err(at) => self.net.insert(at, (price, stake)),
+    fn change(&mut self, price: u32, change: impl FnOnce(&mut Level)) {
+        let empty = Level { price, ..Level::default() };
+        let at = self.levels.binary_search_by_key(&price, |level| level.price).unwrap_or_else(|at| {
+            self.levels.insert(at, empty);
+            at
+        });
+        change(&mut self.levels[at]);
+        if self.levels[at] == empty {
+            self.levels.remove(at);
         }
     }
 
-    fn update_liability(&mut self) {
-        // Over each gap between two prices, the account pays on the lay stake above it that no back above it covers.
-        let (mut above, mut hundredths) = (Minor::ZERO, self.unpriced.unsigned_abs());
-        for (at, &(price, stake)) in self.net.iter().enumerate().rev() {
-            let lower = at.checked_sub(1).map_or(PAR, |below| self.net[below].0);
-            above += stake;
-            hundredths += u128::from(above.0.min(0).unsigned_abs()) * u128::from(price - lower);
+    fn update_liability(&mut self, removals: Removals) {
+        let mut loss = self.loss_by_price();
+        // An unpriced lay can match any stake, and the allowance for rounding grows with the stake.
+        if let Some(removals) = removals.filter(|_| loss > 0 && self.unpriced == 0)
+            && self.levels.iter().any(|level| level.back_fills > 0)
+        {
+            loss = loss.min(self.loss_by_scale(removals.into()));
         }
-        let rounded_up = i64::try_from(hundredths.div_ceil(PAR.into()));
-        self.liability = Minor(rounded_up.expect("a liability is bounded by the market's volume"));
+        self.liability = Minor(i64::try_from(loss).expect("a liability is bounded by the market's volume"));
+    }
+
+    /// Over each gap between two prices, the account pays on the lay stake above it that no back above it covers.
+    fn loss_by_price(&self) -> u128 {
+        let (mut above, mut hundredths) = (Minor::ZERO, self.unpriced.unsigned_abs());
+        for (at, level) in self.levels.iter().enumerate().rev() {
+            let lower = at.checked_sub(1).map_or(PAR, |below| self.levels[below].price);
+            above += level.whole_backs - level.lays;
+            hundredths += u128::from(above.0.min(0).unsigned_abs()) * u128::from(level.price - lower);
+        }
+        hundredths.div_ceil(PAR.into())
+    }
+
+    /// The greatest loss when all prices are scaled by one factor from 0 to 1, and each of the `removals` rounds every
+    /// price against the account by half a hundredth. A lay's price stays at least 1.01. A back counts while its price
+    /// is that high, less one minor unit for the floor on its winnings.
+    ///
+    /// The loss is convex except where a back stops counting, so only those factors and 1 are tried. Prices are in
+    /// halves of a hundredth here, and a factor is `times / over`.
+    fn loss_by_scale(&self, removals: i128) -> u128 {
+        let (par, lowest) = (2 * i128::from(PAR), 2 * i128::from(PAR + 1));
+        let price = |level: &Level| 2 * i128::from(level.price);
+        let all_lays: i128 = self.levels.iter().map(|level| i128::from(level.lays.0)).sum();
+        // By rising factor, both the lays above 1.01 and the backs that count grow from the highest price down.
+        let (mut lays, mut backs) = (self.levels.iter().rev().peekable(), self.levels.iter().rev().peekable());
+        let (mut lay_stakes, mut lay_value, mut back_stakes, mut back_value, mut back_fills) = (0, 0, 0, 0, 0);
+        let limit = lowest + removals;
+        let ends = self.levels.iter().rev().filter(|level| level.back_fills > 0 && price(level) >= limit);
+        let losses = ends.map(|level| (limit, price(level))).chain([(1, 1)]).map(|(times, over)| {
+            while let Some(level) = lays.next_if(|level| times * price(level) > lowest * over) {
+                lay_stakes += i128::from(level.lays.0);
+                lay_value += i128::from(level.lays.0) * price(level);
+            }
+            while let Some(level) = backs.next_if(|level| times * price(level) > limit * over) {
+                back_stakes += i128::from(level.backs.0);
+                back_value += i128::from(level.backs.0) * price(level);
+                back_fills += i128::from(level.back_fills);
+            }
+            let paid = times * lay_value + over * (lowest * (all_lays - lay_stakes) - (par - removals) * all_lays);
+            let won = times * back_value - over * ((par + removals) * back_stakes + par * back_fills);
+            (paid - won).max(0).unsigned_abs().div_ceil((par * over).unsigned_abs())
+        });
+        losses.max().unwrap_or_default()
     }
 }
 
@@ -51,24 +118,30 @@ pub(crate) struct Stakes(Vec<(u16, Levels)>);
 
 impl Stakes {
     /// Counts the account's side of a fill.
-    pub fn add_fill(&mut self, runner: u16, side: Side, price: u32, stake: Minor) {
-        match side {
+    pub fn add_fill(&mut self, runner: u16, side: Side, price: u32, stake: Minor, removals: Removals) {
+        let add = |level: &mut Level| {
+            level.back_fills += 1;
+            level.backs += stake;
             // Rounded down, so that the floor on a fill's winnings never takes away cover.
-            Side::Back => self.add(runner, price, stake - Minor(stake.0 % i64::from(PAR))),
-            Side::Lay => self.add(runner, price, -stake),
+            level.whole_backs += stake - Minor(stake.0 % i64::from(PAR));
+        };
+        match side {
+            Side::Back if stake.0 < PAR.into() => {}
+            Side::Back => self.change(runner, removals, |levels| levels.change(price, add)),
+            Side::Lay => self.add_unmatched(runner, side, price, stake, removals),
         }
     }
 
     /// Counts a change of an order's unmatched size. An unmatched back covers nothing.
-    pub fn add_unmatched(&mut self, runner: u16, side: Side, price: u32, change: Minor) {
-        if side == Side::Lay {
-            self.add(runner, price, -change);
+    pub fn add_unmatched(&mut self, runner: u16, side: Side, price: u32, change: Minor, removals: Removals) {
+        if side == Side::Lay && change != Minor::ZERO {
+            self.change(runner, removals, |levels| levels.change(price, |level| level.lays += change));
         }
     }
 
     /// As [`add_unmatched`](Self::add_unmatched), for a lay that may be matched at the starting price.
-    pub fn add_unpriced_lay(&mut self, runner: u16, price: u32, change: Minor) {
-        self.change(runner, |levels| levels.unpriced += i128::from(change.0) * i128::from(price - PAR));
+    pub fn add_unpriced_lay(&mut self, runner: u16, price: u32, change: Minor, removals: Removals) {
+        self.change(runner, removals, |levels| levels.unpriced += i128::from(change.0) * i128::from(price - PAR));
     }
 
     /// The position without any profit that a removal could take away.
@@ -82,13 +155,7 @@ impl Stakes {
         Self(self.find(runner).map(|at| self.0[at].clone()).into_iter().collect())
     }
 
-    fn add(&mut self, runner: u16, price: u32, stake: Minor) {
-        if stake != Minor::ZERO {
-            self.change(runner, |levels| levels.add(price, stake));
-        }
-    }
-
-    fn change(&mut self, runner: u16, change: impl FnOnce(&mut Levels)) {
+    fn change(&mut self, runner: u16, removals: Removals, change: impl FnOnce(&mut Levels)) {
         let at = self.find(runner).unwrap_or_else(|at| {
             // Most accounts bet on one or two runners.
             self.0.reserve_exact(1);
@@ -97,8 +164,8 @@ impl Stakes {
         });
         let levels = &mut self.0[at].1;
         change(levels);
-        levels.update_liability();
-        if levels.net.is_empty() && levels.unpriced == 0 {
+        levels.update_liability(removals);
+        if levels.levels.is_empty() && levels.unpriced == 0 {
             self.0.remove(at);
         }
     }

@@ -85,6 +85,19 @@ impl Shares {
     }
 }
 
+/// A runner's share of the first `places` of a finishing order: `j/k` if it is one of `k` that tie for `j` of them.
+pub(crate) fn share_of_places(order: &[Vec<RunnerId>], places: usize, runner: RunnerId) -> WinFraction {
+    let mut left = places;
+    for tied in order {
+        if tied.contains(&runner) && left > 0 {
+            let (numerator, denominator) = if tied.len() <= left { (1, 1) } else { (left as u32, tied.len() as u32) };
+            return WinFraction { numerator, denominator };
+        }
+        left = left.saturating_sub(tied.len());
+    }
+    WinFraction { numerator: 0, denominator: 1 }
+}
+
 fn gcd(a: u128, b: u128) -> u128 {
     if b == 0 { a } else { gcd(b, a % b) }
 }

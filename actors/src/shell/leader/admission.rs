@@ -89,6 +89,8 @@ impl Priority {
             | Command::SetDiscount { .. }
             | Command::CreateMarket { .. }
             | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. }
+            | Command::SetDelayRules { .. }
             | Command::PutEvent { .. }
             | Command::UpdateMarket { .. }
             | Command::Open { .. }

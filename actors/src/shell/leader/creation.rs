@@ -4,7 +4,7 @@ use super::{cell::CellLeader, formats};
 use crate::{
     domain::{
         command::Command,
-        format::MARKET_OPTIONS,
+        format::{MARKET_OPTIONS, MARKET_SAFEGUARDS},
         listing::options::{MarketOptions, NonRunners},
         types::{MarketDefinition, Reference},
     },
@@ -19,6 +19,16 @@ pub async fn command(
 ) -> Result<Command, Failure> {
     let replica = &leader.replica;
     let default_non_runners = leader.limits.default_non_runners;
+    if leader.limits.default_firm_delay {
+        match formats::current(replica, MARKET_SAFEGUARDS).await? {
+            MARKET_SAFEGUARDS.. => {
+                return Ok(Command::CreateFirmMarket { definition, options, default_non_runners, reference });
+            }
+            format => {
+                tracing::warn!(cell = %replica.id, format, "`default_firm_delay` needs a newer format: the market's delay is not firm")
+            }
+        }
+    }
     let names_options = options != MarketOptions::default();
     if !names_options && default_non_runners == NonRunners::Uncovered {
         return Ok(Command::CreateMarket { definition, reference });

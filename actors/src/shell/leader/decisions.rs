@@ -19,7 +19,9 @@ pub fn notify(markets: &ActorPool<MarketId, MarketActor>, mut effects: &[Effect]
 
 fn market_of(effect: &Effect) -> Option<MarketId> {
     match effect {
-        Effect::OrderDecided { key, .. } | Effect::OrderPending { key, .. } => Some(key.market),
+        Effect::OrderDecided { key, .. } | Effect::OrderPending { key, .. } | Effect::OrderDelayed { key, .. } => {
+            Some(key.market)
+        }
         _ => None,
     }
 }
@@ -30,6 +32,7 @@ fn decision_of(effect: &Effect) -> Option<OrderDecision> {
         Effect::OrderPending { key, content, short, attempt } => {
             (key, content, Decision::Pending { short: *short, attempt: *attempt })
         }
+        Effect::OrderDelayed { key, content, due } => (key, content, Decision::Delayed(*due)),
         _ => return None,
     };
     Some(OrderDecision { key: key.clone(), content: *content, decision })

@@ -50,6 +50,8 @@ pub enum Decision {
         short: Minor,
         attempt: u8,
     },
+    /// It waits in a firm delay until this time.
+    Delayed(Stamp),
 }
 
 impl InFlightOrders {

@@ -2,6 +2,8 @@
 //!
 //! After the bet delay, an order that needs no money takes one commit in the market's cell. Any other takes a commit in
 //! the wallet's cell, which sends money and order together to the market's cell for the verdict.
+//!
+//! A firm delay comes after those commits instead, and the market's cell serves it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -24,8 +26,9 @@ use crate::{
         cell::{Cell, views::Needed},
         command::{Action, Admission, Command, Fund, Instruction, OrderKey, Verdict},
         format,
-        market::Forecast,
+        market::{Forecast, Market},
         money::wallet::MAX_BALANCE,
+        ordering::delay::LATENESS_MS_MAX,
         types::{Minor, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica, trace::Span},
@@ -59,6 +62,8 @@ pub struct OrderTask {
     fundings: Option<FundingBatch>,
     /// The market holds money for the order, but not enough.
     is_short: bool,
+    /// The part of the bet delay that this task serves: all, unless it is firm.
+    wait_ms: u64,
     span: Span,
 }
 
@@ -76,20 +81,34 @@ impl OrderTask {
         let CallContext { request_id, first_sent, good_until, span } = context;
         taken_in!(request_id);
         let key = instruction.key();
-        let (admission, delay_ms) = replica.read(|cell| {
+        let (admission, delay_ms, wait_ms) = replica.read(|cell| {
             let delay_ms = cell.market(key.market).map_or(0, |market| market.bet_delay_ms());
+            let wait_ms = if cell.market(key.market).is_some_and(Market::has_firm_delay) { 0 } else { delay_ms };
             // An unknown market refuses the order whatever it carries.
             let unseen = Admission { epoch: 0, cancel_epoch: 0, good_until };
-            let until = good_until + delay_ms;
+            let until = good_until + wait_ms;
             let admission = match first_sent {
                 Some(first_sent) => cell.admission_as_of(first_sent, key.account, key.market, until),
                 None => cell.admission(key.account, key.market, until),
             };
-            (admission.unwrap_or(unseen), delay_ms)
+            (admission.unwrap_or(unseen), delay_ms, wait_ms)
         });
         let order = InFlightOrder::new(instruction, delay_ms, admission.good_until);
         let span = span.child("order", replica.id);
-        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, fundings, is_short: false, span }
+        Self {
+            leaders,
+            replica,
+            request_id,
+            order,
+            key,
+            admission,
+            permit,
+            sequencer,
+            fundings,
+            is_short: false,
+            wait_ms,
+            span,
+        }
     }
 
     pub async fn run(&mut self) -> OrderResult {
@@ -128,11 +147,11 @@ impl OrderTask {
         if let Needed::Verdict(outcome) = needed {
             return Ok(outcome);
         }
-        if self.order.delay_ms > 0 {
+        if self.wait_ms > 0 {
             let _span = Span::start("bet_delay", self.replica.id);
             // No money moves before the delay is over.
             self.permit.begin_delay();
-            timer::sleep(Duration::from_millis(self.order.delay_ms)).await;
+            timer::sleep(Duration::from_millis(self.wait_ms)).await;
             reached!("order.bet_delay_served");
             self.sequencer.queue(&mut self.permit).await;
         }
@@ -141,7 +160,7 @@ impl OrderTask {
             self.sequencer.until_sent().await;
         }
         // The state can have changed only if the task has waited.
-        if self.order.delay_ms > 0 || self.sequencer.has_predecessor() {
+        if self.wait_ms > 0 || self.sequencer.has_predecessor() {
             needed = self.needed();
         }
         self.submit_with_retries(needed).await
@@ -169,7 +188,7 @@ impl OrderTask {
                 }
             }
             // Without a bet delay, the client can retry at no cost.
-            let since = (self.order.delay_ms > 0).then(|| *first_try.get_or_insert_with(Instant::now));
+            let since = (self.wait_ms > 0).then(|| *first_try.get_or_insert_with(Instant::now));
             let result = self.submit(needed, via_wallet).await;
             let Some(pause) = since.and_then(|since| self.retry_pause(&result, since)) else { return result };
             reached!("order.tries_again_after_its_delay");
@@ -223,6 +242,7 @@ impl OrderTask {
     async fn submit(&mut self, needed: Needed, via_wallet: bool) -> OrderResult {
         let (mut amount, mut attempt) = match needed {
             Needed::Verdict(outcome) => return Ok(outcome),
+            Needed::Delayed(due) => return self.until_delay_ends(due).await,
             Needed::Funds(amount) => (amount, 1),
             Needed::More { short, attempt } => (short, attempt + 1),
         };
@@ -241,6 +261,7 @@ impl OrderTask {
                 match self.replica.verdict(proposal).await? {
                     Verdict::Accepted(order) => return Ok(Ok(order)),
                     Verdict::Refused(refusal) => return Ok(Err(refusal)),
+                    Verdict::Delayed(due) => return self.until_delay_ends(due).await,
                     Verdict::NeedsFunds(more) => amount = more,
                     Verdict::Pending { short, attempt: last } => (amount, attempt) = (short, last + 1),
                     other => unreachable!("an execute was answered with {other:?}"),
@@ -267,25 +288,43 @@ impl OrderTask {
                 Err(Failure::Api(ApiError::Unknown)) if self.replica.clock.now_ms() >= self.admission.good_until => {}
                 Err(failure) => return Err(failure),
             }
-            match self.until_decided(decision).await? {
+            match self.until_decided(decision, self.admission.good_until).await? {
+                Decision::Delayed(due) => return self.until_delay_ends(due).await,
                 Decision::Decided(outcome) => return Ok(outcome),
                 Decision::Pending { short, attempt: last } => (amount, attempt) = (short, last + 1),
             }
         }
     }
 
-    /// Time in which the verdict may still arrive.
-    fn verdict_within_ms(&self) -> u64 {
-        (self.admission.good_until + VERDICT_GRACE_MS).saturating_sub(self.replica.clock.now_ms())
+    /// Waits for the verdict of an order that the cell holds in a firm delay.
+    async fn until_delay_ends(&mut self, due: Stamp) -> OrderResult {
+        let _span = Span::start("bet_delay", self.replica.id);
+        self.sequencer.record_effect();
+        self.sequencer.ordered();
+        self.permit.begin_delay();
+        loop {
+            let decision = self.order.next_decision();
+            // The verdict may have come before the subscription.
+            if let Needed::Verdict(outcome) = self.needed() {
+                // A market that has dropped its verdicts cannot tell this one.
+                return if outcome == Err(Refusal::MarketFinal) { Err(Failure::UNKNOWN) } else { Ok(outcome) };
+            }
+            if let Decision::Decided(outcome) =
+                self.until_decided(decision, due.saturating_add(LATENESS_MS_MAX)).await?
+            {
+                return Ok(outcome);
+            }
+        }
     }
 
-    async fn until_decided(&self, decision: oneshot::Receiver<Decision>) -> Result<Decision, Failure> {
+    async fn until_decided(&self, decision: oneshot::Receiver<Decision>, deadline: Stamp) -> Result<Decision, Failure> {
         let _span = Span::start("commit", self.replica.id);
         if self.replica.group.is_retired() {
             // No verdict will arrive here.
             return Err(Failure::UNKNOWN);
         }
-        match timer::timeout(Duration::from_millis(self.verdict_within_ms()), decision).await {
+        let within_ms = deadline.saturating_add(VERDICT_GRACE_MS).saturating_sub(self.replica.clock.now_ms());
+        match timer::timeout(Duration::from_millis(within_ms), decision).await {
             Ok(Ok(decision)) => Ok(decision),
             // This node was deposed or missed the effect. A retry finds the verdict by reference.
             Ok(Err(_)) => {

@@ -21,10 +21,10 @@ use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
-        format::CATALOGUE,
+        format::{CATALOGUE, MARKET_SAFEGUARDS},
         listing::options::MarketOptions,
-        ordering::batch::Batch,
-        types::{AccountId, EventId, MarketId, Refusal},
+        ordering::{batch::Batch, delay::DelayRules},
+        types::{AccountId, EventId, MarketId, MarketResult::FinishingOrder, Refusal},
     },
     shell::{failure::Failure, router::POLL_PAUSE, trace::Span},
 };
@@ -149,6 +149,8 @@ enum Target {
     Event(EventId),
     /// The wallet's actor, and the response shows the account's protection.
     Protection(AccountId),
+    /// The market's actor, and the response shows these rules.
+    Rules(MarketId, DelayRules),
 }
 
 async fn serve_command(
@@ -159,7 +161,10 @@ async fn serve_command(
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
     use Request as R;
-    use Target::{Account, Event, Market, Protection, Reconciled, Wallet};
+    use Target::{Account, Event, Market, Protection, Reconciled, Rules, Wallet};
+    if let R::Settle { result: FinishingOrder(_), .. } | R::Resettle { result: FinishingOrder(_), .. } = request {
+        formats::require(&leader.replica, MARKET_SAFEGUARDS, "A finishing order").await?;
+    }
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
@@ -193,6 +198,10 @@ async fn serve_command(
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
         R::TurnInPlay { market, bet_delay_s } => (Reconciled(market), Command::TurnInPlay { market, bet_delay_s }),
+        R::SetDelayRules { market, rules } => {
+            formats::require(&leader.replica, MARKET_SAFEGUARDS, "Setting the delay rules").await?;
+            (Rules(market, rules), Command::SetDelayRules { market, rules })
+        }
         R::Settle { market, result, reference } => (Market(market), Command::Settle { market, result, reference }),
         R::Resettle { market, result, reference } => (Market(market), Command::Resettle { market, result, reference }),
         R::Finalise { market } => (Market(market), Command::Finalise { market }),
@@ -222,6 +231,7 @@ async fn serve_command(
         | R::GetFunds { .. }
         | R::AwaitCredits { .. }
         | R::StartingPrices { .. }
+        | R::GetDelayRules { .. }
         | R::GetProtection { .. }
         | R::PlaceWith { .. }
         | R::ReplaceWith { .. }
@@ -269,6 +279,9 @@ async fn serve_command(
         Protection(account) => {
             verdicts::plain(leader.wallet_command(account, command).await?)?;
             Ok(Response::Protection(replica.protection(account)?))
+        }
+        Rules(market, rules) => {
+            verdicts::plain(leader.market_command(market, command).await?).map(|_| Response::DelayRules(rules))
         }
         Wallet(account) => verdicts::plain(leader.wallet_command(account, command).await?),
         Account(account) => verdicts::with_account(leader.wallet_command(account, command).await?, replica, account),

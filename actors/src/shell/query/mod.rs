@@ -159,6 +159,7 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::GetMarketState { market } => Response::MarketState(Box::new(known(market)?.state())),
         Request::Position { account, market } => Response::Position(known(market)?.position(account)),
         Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),
+        Request::GetDelayRules { market } => Response::DelayRules(known(market)?.delay_rules()),
         Request::StartingPrices { market } => Response::StartingPrices(known(market)?.starting_prices()),
         _ => return Err(Failure::UNAVAILABLE),
     })

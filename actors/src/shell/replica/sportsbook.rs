@@ -17,6 +17,10 @@ impl CellReplica {
             }
             BookRequest::Offer { market } => Ok(BookResponse::Offer(cell.offer(market).ok_or(Refusal::UnknownMarket)?)),
             BookRequest::AllOdds { after, limit } => Ok(BookResponse::AllOdds(cell.offered_odds(now, after, limit))),
+            BookRequest::Withheld { market } => {
+                cell.market(market).ok_or(Refusal::UnknownMarket)?;
+                Ok(BookResponse::Withheld(cell.withheld(now, market)))
+            }
             BookRequest::House => Ok(BookResponse::House(cell.house_terms(), cell.house_totals())),
             _ => Err(Failure::unsupported_request()),
         })

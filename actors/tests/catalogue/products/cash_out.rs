@@ -15,12 +15,12 @@ const OWNER: AccountId = AccountId(1);
 
 impl Table {
     /// Gives account 1 a matched bet against account 2.
-    fn hold(&mut self, runner: u64, side: Side, price: u32, size: i64) {
+    pub(super) fn hold(&mut self, runner: u64, side: Side, price: u32, size: i64) {
         self.bet(2, limit(runner, if side == Back { Lay } else { Back }, price, size));
         self.bet(1, limit(runner, side, price, size));
     }
 
-    fn call(&self, share_bp: u32) -> CashOut {
+    pub(super) fn call(&self, share_bp: u32) -> CashOut {
         let reference = self.rig.reference();
         CashOut { account: OWNER, market: self.id, reference, share_bp, min_value: None, market_version: None }
     }
@@ -71,10 +71,6 @@ fn backed(mut table: Table) -> Table {
     table.hold(1, Back, 300, 1_000);
     table.bet(3, limit(1, Back, 250, 5_000));
     table
-}
-
-fn covered() -> Table {
-    backed(Table::of(definition(3), options(Some(NonRunners::Covered), false)))
 }
 
 #[test]
@@ -205,8 +201,29 @@ fn the_work_of_a_cash_out_is_limited() {
     table.assert_refused(table.call(100), Refusal::CashOutTooLarge);
 }
 
+/// Its reserve has only the bound by price.
+fn covered_in_format_11(definition: MarketDefinition) -> Table {
+    Table::in_format(format::MARKET_OPTIONS, definition, options(Some(NonRunners::Covered), false))
+}
+
+#[test]
+fn a_locked_in_profit_needs_no_deposit() {
+    let mut table = Table::of(definition(3), options(Some(NonRunners::Covered), false));
+    table.hold(1, Back, 500, 1_000);
+    table.bet(3, limit(1, Back, 200, 5_000));
+    table.rig.run(Command::Withdraw { account: OWNER, amount: Minor(FUNDS - 1_000), reference: table.rig.reference() });
+    assert_eq!(table.quote(&table.call(WHOLE_BP)).map(|quote| quote.funds_needed), Ok(Minor::ZERO));
+    assert_eq!((table.cash_out_share(WHOLE_BP).0, table.margin(1)), (1_500, 50));
+}
+
 #[test]
 fn a_covered_market_keeps_its_reserve_and_takes_more_from_the_wallet() {
+    let covered = || {
+        let mut table = backed(covered_in_format_11(definition(3)));
+        // An upgrade leaves a market's reserve as it is.
+        table.rig.ok(Command::Raise { format: format::NEWEST });
+        table
+    };
     let mut table = covered();
     assert_eq!((table.cash_out_share(WHOLE_BP).0, table.gain(1)), (200, -300));
 
@@ -233,8 +250,7 @@ fn a_covered_market_keeps_its_reserve_and_takes_more_from_the_wallet() {
 fn caps_limits_and_time_outs_apply_as_to_orders() {
     // The whole cash-out lays 500 at 2.00, which raises the reserve from 100 to 400.
     let needs_funds = |market_cap| {
-        let definition = MarketDefinition { market_cap, ..definition(3) };
-        let mut table = Table::of(definition, options(Some(NonRunners::Covered), false));
+        let mut table = covered_in_format_11(MarketDefinition { market_cap, ..definition(3) });
         table.hold(1, Back, 1_000, 100);
         table.bet(3, limit(1, Back, 200, 500));
         table

@@ -1,8 +1,9 @@
-//! Batches, cross-matching, the starting price and cash-out. [`Table`] is one market with four funded accounts.
+//! Batches, cross-matching, the starting price, cash-out and firm delays. [`Table`] is one market with four funded accounts.
 
 mod batches;
 mod cash_out;
 mod cross;
+mod firm_delay;
 mod model;
 mod random;
 mod starting_price;
@@ -130,6 +131,7 @@ impl Table {
                 Needed::Verdict(verdict) => return verdict,
                 Needed::Funds(amount) => self.fund(instruction, 1, amount),
                 Needed::More { short, attempt } => self.fund(instruction, attempt + 1, short),
+                Needed::Delayed(_) => unreachable!("these markets have no firm delay"),
             }
         }
     }

@@ -102,10 +102,17 @@ impl Run {
         }
     }
 
-    /// Returns the most that this can add to the exposure. A reserve rounds up.
+    /// Returns the most that this can add to the exposure. A reserve rounds up, and allows for the rounding of reduced
+    /// prices. A lay for the starting price takes away its bound by scale.
     fn add(&mut self, account: u64, order: &BatchOrder) -> i64 {
         self.model.place(account, order);
-        self.model.bets.last().unwrap().risk + 1
+        let bet = self.model.bets.last().unwrap();
+        let allowance = match bet.side {
+            Lay if !self.model.crosses && (bet.on_close || bet.kind != OrderType::Limit) => super::FUNDS,
+            Lay if !self.model.crosses => order.order.size.0 * self.model.runners as i64 / 200,
+            _ => 0,
+        };
+        bet.risk + allowance + 1
     }
 
     fn place(&mut self, account: u64) -> i64 {

@@ -269,6 +269,13 @@ pub fn outgoing(request: Request) -> Outgoing {
         // It has no route of its own; this one waits for all of the account's markets.
         R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
         R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
+        R::GetDelayRules { market } => get(format!("/v1/markets/{market}/delay-rules"), decode::delay_rules),
+        R::SetDelayRules { market, rules } => send(
+            Method::PUT,
+            format!("/v1/markets/{market}/delay-rules"),
+            &markets::MarketDelayRules::from(rules),
+            decode::delay_rules,
+        ),
         R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
         R::CashOut(call) => {
             let CashOut { account, market, reference, share_bp, min_value, market_version } = *call;

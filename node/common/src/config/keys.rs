@@ -218,6 +218,13 @@ pub const KEYS: &[Key] = &[
          NONE allows no removal",
     ),
     key(
+        "default_firm_delay",
+        Kind::Boolean,
+        "false",
+        "Whether new markets have a firm bet delay; keep it equal on all nodes. Without one, a customer can undo an \
+         in-play bet during its delay, and so keep only the bets that have turned out well",
+    ),
+    key(
         "final_after_days",
         Kind::Integer { min: 0, max: 36_500 },
         "30",

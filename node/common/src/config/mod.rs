@@ -100,6 +100,7 @@ pub struct Config {
     pub final_after_ms: Option<u64>,
     /// The policy of a new market that names none.
     pub default_non_runners: NonRunners,
+    pub default_firm_delay: bool,
     /// Age after which journal records are dropped, in whole volumes. `None` keeps them for good.
     pub journal_keep_days: Option<u64>,
     /// Threads for client connections. `None` chooses by the number of cores.
@@ -193,6 +194,7 @@ struct Raw {
     format: u16,
     final_after_days: u64,
     default_non_runners: NonRunners,
+    default_firm_delay: bool,
     journal_keep_days: u64,
     frontend_threads: String,
     drain_ms: u64,
@@ -368,6 +370,7 @@ impl Config {
             format_held,
             currency_decimals: raw.currency_decimals,
             default_non_runners: raw.default_non_runners,
+            default_firm_delay: raw.default_firm_delay,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
             journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
             frontend_threads: raw.frontend_threads.parse().ok(),

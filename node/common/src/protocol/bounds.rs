@@ -94,6 +94,8 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::AwaitCredits { .. }
         | Request::Reconcile { .. }
         | Request::StartingPrices { .. }
+        | Request::GetDelayRules { .. }
+        | Request::SetDelayRules { .. }
         | Request::GetProtection { .. }
         | Request::Protect { .. }
         | Request::Sportsbook(_)

@@ -23,7 +23,10 @@ pub fn operated_market(request: &Request) -> Option<MarketId> {
 pub fn message(request: &Request, refusal: Refusal, market: &MarketView) -> Option<String> {
     let message = match (refusal, request) {
         (Refusal::InvalidResult, Request::Settle { result, .. } | Request::Resettle { result, .. }) => {
-            return removed_runner(result, market);
+            let about_order = "An order names runners of the market, each once, and at least its winners. Only its \
+                               last position may be empty.";
+            let is_order = matches!(result, MarketResult::FinishingOrder(_));
+            return removed_runner(result, market).or(is_order.then(|| about_order.into()));
         }
         _ if market.finalised => "The market is final; its state and its result can no longer change.",
         (Refusal::WrongState, Request::Settle { .. }) if market.summary.status == MarketStatus::Inactive => {
@@ -35,14 +38,24 @@ pub fn message(request: &Request, refusal: Refusal, market: &MarketView) -> Opti
         (Refusal::WrongState, Request::Resettle { .. } | Request::Finalise { .. }) if market.result.is_none() => {
             "The market has no result yet; settle it first."
         }
+        (Refusal::WrongState, Request::OpenMarket { .. }) => {
+            "The market's start passed while it was not open. Move its start or, if it is suspended, turn it in-play."
+        }
+        (Refusal::WrongState, Request::SetDelayRules { .. }) => {
+            "The market is in play, so `firm` can no longer change."
+        }
         _ => return None,
     };
     Some(message.into())
 }
 
 fn removed_runner(result: &MarketResult, market: &MarketView) -> Option<String> {
-    let MarketResult::Fractions(fractions) = result else { return None };
+    let ids = match result {
+        MarketResult::Fractions(fractions) => fractions.iter().map(|(id, _)| *id).collect(),
+        MarketResult::FinishingOrder(order) => order.concat(),
+        MarketResult::Void => return None,
+    };
     let mut removed = market.runners.iter().filter(|runner| runner.removed.is_some());
-    let named = removed.find(|runner| fractions.iter().any(|(id, _)| *id == runner.runner))?;
+    let named = removed.find(|runner| ids.contains(&runner.runner))?;
     Some(format!("Runner {} ({}) was removed from the market; leave it out of the result.", named.runner, named.name))
 }

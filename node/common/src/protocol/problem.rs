@@ -86,6 +86,9 @@ impl Problem {
             | Refusal::RemovalNotAllowed
             | Refusal::InPlayNotAllowed
             | Refusal::PersistenceNotAllowed
+            | Refusal::FillOrKillNotAllowed
+            | Refusal::CashOutPending
+            | Refusal::FinishingOrderRequired
             | Refusal::StartingPriceNotAvailable
             | Refusal::StartingPriceBinding
             | Refusal::Reconciling

@@ -6,7 +6,7 @@ import { dateTime, money, odds, percent, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
 import { may } from "../core/rights.js";
 import { offerCards } from "../sportsbook/offer.js";
-import { parsePercent } from "../ui/controls.js";
+import { checkboxes, parsePercent } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
@@ -36,6 +36,24 @@ function openInPlay({ market, bet_delay_s, reconciliation }, done) {
     ],
     submit: () =>
       send("POST", `/markets/${market}/in-play`, { bet_delay_s: parseDecimal(delay.value, 0, "bet delay") }).then(done),
+  });
+}
+
+/** @param {Market} market */
+async function openDelayRules({ market }) {
+  const path = `/markets/${market}/delay-rules`;
+  const rules = await get(path);
+  const meanings = {
+    firm: "A bet cannot be undone during its delay. This cannot change in play.",
+    fill_or_kill: "Such orders and cash-outs are taken in play, though an accomplice can spoil one.",
+  };
+  const names = /** @type {(keyof typeof meanings)[]} */ (Object.keys(meanings));
+  const { element, read } = checkboxes("Rules", meanings, names.filter((name) => rules[name]));
+  openForm({
+    title: "Rules for the bet delay",
+    action: "Save",
+    body: element,
+    submit: () => send("PUT", path, Object.fromEntries(names.map((name) => [name, read().includes(name)]))),
   });
 }
 
@@ -148,7 +166,8 @@ function page(market, done) {
       h("p", "row", stateBadge(market), finalised ? "The result cannot change." : STATES[market.status]),
       h("div", "row", may("runMarkets") && !finalised && actions(market, done))),
     result && notice(inWords(market, result), "good"),
-    h("div", "main-and-side", card("Runners", runnerTable(market, done)), card("Details", facts(market))),
+    h("div", "main-and-side", card("Runners", runnerTable(market, done)), card("Details", facts(market),
+      may("runMarkets") && !result && button("Delay rules", () => openDelayRules(market).catch(toastError)))),
   ];
 }
 

@@ -7,6 +7,9 @@ import { select } from "../ui/controls.js";
 import { openForm } from "../ui/dialog.js";
 import { notice } from "../ui/parts.js";
 
+/** The positions behind the winner that each-way terms can pay. */
+const PLACES = ["2nd", "3rd", "4th"];
+
 /** @param {string[]} names */
 const listed = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
 
@@ -45,10 +48,26 @@ function winFractions({ winners, complete }, outcomes) {
 }
 
 /**
+ * The runners by position, unless only a winner is marked.
+ * @param {(Runner & { choice: HTMLSelectElement })[]} rows
+ */
+function finishingOrder(rows) {
+  const marked = ["won", "tied", ...PLACES].map((position) => rows.filter(({ choice }) => choice.value === position));
+  PLACES.forEach((place, at) => {
+    const ahead = marked.slice(0, at + 2).flat().length;
+    if (marked[at + 2].length && ahead !== at + 1) {
+      throw new Error(`No runner can be ${place} behind ${plural(ahead, "runner")}.`);
+    }
+  });
+  return marked.flat().length > 1 ? marked.filter((tied) => tied.length) : undefined;
+}
+
+/**
  * Settles the market, or corrects it if it has a result.
  * @param {Market} market @param {MarketResult} result @param {() => void} done
+ * @param {Runner[][]} [order] The runners by finishing position, if the result names places.
  */
-export function confirmResult(market, result, done) {
+export function confirmResult(market, result, done, order) {
   const previous = market.result;
   openForm({
     title: previous ? "Confirm the correction" : "Confirm the result",
@@ -57,6 +76,7 @@ export function confirmResult(market, result, done) {
     body: [
       h("p", "muted", [market.event_name, market.name, `${money(market.matched)} matched`].filter(Boolean).join(" · ")),
       notice(h("b", "", inWords(market, result))),
+      order && h("p", "", `In order: ${order.map((tied) => tied.map(({ name }) => name).join(" = ")).join(", ")}.`),
       previous && h("p", "", `This replaces: ${inWords(market, previous)}`),
       h("p", "", previous
         ? "The earlier payout is reversed. What an account cannot repay becomes debt."
@@ -64,7 +84,9 @@ export function confirmResult(market, result, done) {
     ],
     explained: true,
     async submit(reference, options) {
-      const body = result.void ? { void: true, reference } : { fractions: result.fractions, reference };
+      const ids = order?.map((tied) => tied.map(({ runner }) => runner));
+      const named = ids ? { order: ids } : { fractions: result.fractions };
+      const body = { ...(result.void ? { void: true } : named), reference };
       await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body, options);
       done();
     },
@@ -73,15 +95,18 @@ export function confirmResult(market, result, done) {
 
 /** @param {Market} market @param {() => void} done */
 export function openResult(market, done) {
-  const rows = market.runners.filter(({ removed }) => removed == null)
-    .map((runner) => ({ ...runner, choice: select([["lost", "Lost"], ["won", "Won"], ["tied", "Dead heat"]]) }));
+  const live = market.runners.filter(({ removed }) => removed == null);
+  const places = market.winners === 1 && live.length > 4 ? PLACES : [];
+  const choice = () => select([["lost", "Lost"], ["won", "Won"], ["tied", "Dead heat"],
+    ...places.map((place) => /** @type {[string, string]} */ ([place, place]))]);
+  const rows = live.map((runner) => ({ ...runner, choice: choice() }));
   openForm({
     title: market.result ? "Correct the result" : "Settle the market",
     action: "Review",
     body: h("div", "", rows.map(({ name, choice }) => h("label", "fact", h("span", "anywhere", name), choice))),
     submit() {
       const fractions = winFractions(market, rows.map(({ runner, choice }) => ({ runner, outcome: choice.value })));
-      confirmResult(market, { void: false, fractions }, done);
+      confirmResult(market, { void: false, fractions }, done, places.length ? finishingOrder(rows) : undefined);
     },
   });
 }

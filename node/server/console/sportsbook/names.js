@@ -44,8 +44,14 @@ export function legName(leg) {
   return h("div", "grow anywhere", h("b", "", runnerName(leg)), h("small", "muted", where));
 }
 
-/** @param {EachWayTerms} terms */
-export function eachWayText({ place_market, divisor }) {
-  const places = marketOf(place_market)?.winners;
+/**
+ * Standard terms name the win market itself.
+ * @param {EachWayTerms} terms @param {number} [runners] How many there are now, if that is known.
+ */
+export function eachWayText({ place_market, divisor }, runners) {
+  if (divisor === 1) return "Each-way: win only";
+  let places = marketOf(place_market)?.winners;
+  if (places === 1 && !runners) return `Each-way 1/${divisor}, places by the runners at the off`;
+  if (places === 1 && runners) places = runners < 8 ? 2 : runners < 16 || divisor === 5 ? 3 : 4;
   return `Each-way 1/${divisor}${places ? `, ${places} places` : ""}`;
 }

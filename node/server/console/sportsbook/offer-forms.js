@@ -8,6 +8,7 @@ import { nameInput, parsePercent, select } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 
 const VALID_MINUTES_MAX = 7 * 24 * 60;
+export const STANDARD_TERMS = { NON_HANDICAP: "Standard terms", HANDICAP: "Standard terms of a handicap" };
 
 /**
  * A field for each runner that has not been removed, and a function that reads the filled ones.
@@ -34,7 +35,8 @@ function derivationFields(market, derived) {
   const element = h("div", "stack",
     h("div", "field-pairs", field("Depth", stake, "The stake that each side must offer."), field("Margin (%)", margin),
       field("Widest spread (ticks)", spread)),
-    h("p", "muted", "Each runner's highest price. A runner without one is not offered."), caps.element);
+    h("p", "muted", "Each runner's highest price, until the next suspension. A runner without one is not offered."),
+    caps.element);
   const read = () => ({
     depth: parseMoney(stake.value, "depth"),
     margin_bp: parsePercent(margin.value, 2, "margin"),
@@ -44,16 +46,25 @@ function derivationFields(market, derived) {
   return { element, read };
 }
 
-/** @param {Market} market @param {EachWayTerms | null | undefined} terms */
-async function eachWayFields({ market, event }, terms) {
+/** @param {Market} market @param {Offer | null} offer */
+async function eachWayFields({ market, event }, offer) {
+  const terms = offer?.each_way;
   /** @type {{ markets: MarketSummary[] }} */
   const { markets } = await get("/markets", { events: event, statuses: "inactive,open,suspended", limit: 200 });
   const names = new Map(markets.filter((other) => other.market !== market).map((other) => [other.market, other.name]));
   if (terms && !names.has(terms.place_market)) names.set(terms.place_market, `Market ${terms.place_market}`);
-  const [place, divisor] = [select([["", "No each-way"], ...names]), select([[4, "1/4"], [5, "1/5"]])];
-  if (terms) [place.value, divisor.value] = [String(terms.place_market), String(terms.divisor)];
-  const read = () => (place.value ? { place_market: Number(place.value), divisor: Number(divisor.value) } : null);
-  return { elements: [field("Place market", place), field("Place odds", divisor)], read };
+  const place = select([["", "No each-way"], ...Object.entries(STANDARD_TERMS), ...names]);
+  const divisor = select([[4, "1/4"], [5, "1/5"]]);
+  place.value = String(terms?.place_market ?? offer?.standard_each_way ?? "");
+  if (terms) divisor.value = String(terms.divisor);
+  const read = () => (Number(place.value)
+    ? { each_way: { place_market: Number(place.value), divisor: Number(divisor.value) } }
+    : { standard_each_way: place.value || null });
+  const elements = [
+    field("Place market", place, "Standard terms need none, and follow the runners at the off."),
+    field("Place odds", divisor, "With a place market."),
+  ];
+  return { elements, read };
 }
 
 /** @param {Market} market @param {Offer | null} offer @param {() => void} done */
@@ -62,7 +73,7 @@ export async function openOffer(market, offer, done) {
     .map((limit) => decimalInput(limit == null ? "" : money(limit)));
   const [related, source] = [nameInput(offer?.related.join(" ")), select([["", "A feed"], ["book", "The exchange"]])];
   const derivation = derivationFields(market, offer?.derived);
-  const eachWay = await eachWayFields(market, offer?.each_way);
+  const eachWay = await eachWayFields(market, offer);
   source.value = offer?.derived ? "book" : "";
   derivation.element.hidden = !source.value;
   source.onchange = () => (derivation.element.hidden = !source.value);
@@ -72,15 +83,15 @@ export async function openOffer(market, offer, done) {
     explained: true,
     body: [
       h("div", "field-pairs", field("Singles limit", singles, "The most risk on a runner."),
-        field("Multiples limit", multiples, "The same, from all other tickets."), eachWay.elements),
-      field("Related keys", related, "Separated by spaces. No two legs may share one. By default, the event."),
+        field("Multiples limit", multiples, "The same, from lines with several legs."), eachWay.elements),
+      field("Related keys", related, "Separated by spaces. No two legs may share one, or their event."),
       field("Prices from", source), derivation.element,
     ],
     submit: (_, options) => send("PUT", `/markets/${market.market}/offer`, {
       singles_limit: parseMoney(singles.value, "singles limit"),
       multiples_limit: parseMoney(multiples.value, "multiples limit"),
       related: related.value.split(/\s+/).filter(Boolean),
-      each_way: eachWay.read(),
+      ...eachWay.read(),
       derived: source.value ? derivation.read() : null,
     }, options).then(done),
   });

@@ -5,10 +5,10 @@ import { h } from "../core/dom.js";
 import { money, odds, percent, plural } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { fact } from "../security/login.js";
-import { button, card, empty, link, toastError } from "../ui/parts.js";
+import { button, card, empty, link, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
-import { openEnd, openFeed, openOffer } from "./offer-forms.js";
+import { STANDARD_TERMS, openEnd, openFeed, openOffer } from "./offer-forms.js";
 
 const POLL_MS = 2000;
 
@@ -41,7 +41,8 @@ function riskTable({ market, quotes, risks }) {
 }
 
 /** @param {Offer} offer */
-function facts({ singles_limit, multiples_limit, derived, related, each_way }) {
+function facts({ singles_limit, multiples_limit, derived, related, each_way, standard_each_way }) {
+  const standard = standard_each_way && STANDARD_TERMS[standard_each_way];
   return h("dl", "pad",
     fact("Prices from", derived ? "The exchange" : "A feed"),
     derived && [
@@ -53,19 +54,20 @@ function facts({ singles_limit, multiples_limit, derived, related, each_way }) {
     fact("Related keys", related.join(" ") || "The event"),
     fact("Each-way", each_way
       ? link(`1/${each_way.divisor} by market ${each_way.place_market}`, `#/operator/markets/${each_way.place_market}`)
-      : "No"));
+      : standard ?? "No"));
 }
 
 /** @param {Listing} listing @param {() => void} done */
 function cards(listing, done) {
-  const { market, offer, quotes, risks } = listing;
+  const { market, offer, quotes, risks, withheld } = listing;
   const mayChange = may("runMarkets");
   const change = () => openOffer(market, offer, done).catch(toastError);
   const terms = card("Sportsbook offer", offer ? facts(offer) : empty("The sportsbook does not offer this market."),
     mayChange && button(offer ? "Change offer" : "Offer", change),
     mayChange && offer && button("End offer", () => openEnd(market, done)));
   if (!offer && !risks.length) return terms;
-  return h("div", "main-and-side", card("Sportsbook prices and risk", riskTable(listing),
+  const prices = h("div", "", withheld && notice(withheld.message, "warn"), riskTable(listing));
+  return h("div", "main-and-side", card("Sportsbook prices and risk", prices,
     mayChange && offer && !offer.derived && button("Feed prices", () => openFeed(market, quotes, done))), terms);
 }
 

@@ -97,7 +97,7 @@ function section(title, rows, isLive) {
 /** @param {Offered} row @param {boolean} isLive */
 function marketRow(row, isLive) {
   const { market, odds: { each_way, runners } } = row;
-  const details = [row.name, row.event_details?.sport?.name, each_way && eachWayText(each_way)];
+  const details = [row.name, row.event_details?.sport?.name, each_way && eachWayText(each_way, runners.length)];
   return h("li", { "data-key": market },
     h("div", "row spread",
       h("h3", "anywhere", row.event_name, " ", h("small", "muted", details.filter(Boolean).join(" · "))),

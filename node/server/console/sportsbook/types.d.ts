@@ -37,9 +37,11 @@ interface Offer {
   derived: { depth: number; margin_bp: number; max_spread: number; ceilings: RunnerPrice[] } | null;
   related: string[];
   each_way: EachWayTerms | null;
+  standard_each_way?: "NON_HANDICAP" | "HANDICAP";
 }
 
 interface MarketOffer {
+  withheld?: { message: string };
   offer: Offer | null;
   risks: { runner: number; singles: number; multiples: number }[];
 }

@@ -214,6 +214,8 @@ fn batch_requests() -> Vec<Request> {
         Request::GetFunds { account },
         Request::Reconcile { market },
         Request::StartingPrices { market },
+        Request::GetDelayRules { market },
+        Request::SetDelayRules { market, rules: Default::default() },
         Request::CashOut(Box::new(CashOut {
             account,
             market,
@@ -257,6 +259,7 @@ fn sportsbook_requests() -> Vec<Request> {
         BookRequest::Odds { market },
         BookRequest::SetOdds { market, odds },
         BookRequest::Offer { market },
+        BookRequest::Withheld { market },
         BookRequest::SetOffer { market, offer: Some(crate::frontend::fake::sportsbook::offer()) },
         BookRequest::SetOffer { market, offer: None },
         BookRequest::House,

@@ -243,6 +243,8 @@ impl Fake {
             Request::GetFunds { account } => {
                 Ok(Response::Funds { account: account_view(account, "Ada".into()), complete: true })
             }
+            Request::GetDelayRules { .. } => Ok(Response::DelayRules(Default::default())),
+            Request::SetDelayRules { rules, .. } => Ok(Response::DelayRules(rules)),
             Request::StartingPrices { .. } => Ok(Response::StartingPrices(samples::starting_prices())),
             Request::GetProtection { account } | Request::Protect { account, .. } => {
                 Ok(Response::Protection(samples::protection(account)))

@@ -121,6 +121,10 @@ impl Backend for Gateway {
         self.0.pending_approvals()
     }
 
+    fn withheld_offers(&self) -> Vec<(CellId, u64)> {
+        self.0.withheld_offers()
+    }
+
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         self.0.house_totals()
     }

@@ -198,6 +198,7 @@ impl Node {
             final_after_ms: config.final_after_ms,
             journal_keep_ms: config.journal_keep_days.map(|days| days.saturating_mul(24 * 3_600_000)),
             default_non_runners: config.default_non_runners,
+            default_firm_delay: config.default_firm_delay,
             payments: providers.as_ref().map(|providers| providers.terms),
             staff_payouts: payments::staff_terms(&config),
             approve_unplayed: config.payments.approve_unplayed,

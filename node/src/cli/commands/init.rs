@@ -423,6 +423,7 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
         ("default_non_runners", "COVERED".into()),
         ("payments.staff_payouts", "true".into()),
         ("payments.approve_unplayed", "true".into()),
+        ("default_firm_delay", "true".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

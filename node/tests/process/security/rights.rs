@@ -27,7 +27,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator staff owner stranger read",
         "book feed market markets traded prices trades starting_prices catalogue_events catalogue_event events stream
-         issue_stream_ticket odds all_odds",
+         issue_stream_ticket odds all_odds delay_rules",
     ),
     (
         "operator owner trade",
@@ -38,7 +38,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner trade", "place_ticket"),
     ("operator owner read payments support risk auditor", "tickets ticket"),
     ("operator trader", "set_odds set_offer end_offer"),
-    ("operator trader risk auditor", "offer sportsbook"),
+    ("operator trader risk auditor", "offer withheld sportsbook"),
     ("operator risk", "set_sportsbook"),
     (
         "operator owner read payments support risk auditor",
@@ -59,7 +59,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator trader",
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
-         remove_runner add_calendar_entry remove_calendar_entry",
+         remove_runner set_delay_rules add_calendar_entry remove_calendar_entry",
     ),
     ("operator payments support risk auditor", "accounts payments"),
     ("operator payments risk auditor", "audit payment_reconciliation"),

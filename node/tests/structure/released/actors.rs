@@ -14,7 +14,7 @@ const _: () = {
     { use stakehold_actors::api::sportsbook::{BookRequest, BookResponse}; }
     { use stakehold_actors::api::stats::{ClusterStats, Counts, Histogram, SECONDS_MAX}; }
     { use stakehold_actors::domain::{admin, batch, book, buckets, cases, cash_out, catalogue, cell, cleared, command,
-        content, cross, deadlines, events, filed_answers, filed_details, filed_orders, filed_results, filed_trades,
+        content, cross, deadlines, delay, events, filed_answers, filed_details, filed_orders, filed_results, filed_trades,
         filed_tree, filters, format, funding, ladder, ledger, ledger_log, login, market, market_data, options,
         order_details, order_locator, packed, paging, payments, position, protection, records, references, settlement,
         sportsbook, starting_price, statement, types, validation, views, wallet}; }
@@ -42,6 +42,7 @@ const _: () = {
     { use stakehold_actors::domain::content::{ANY_CONTENT, content}; }
     { use stakehold_actors::domain::cross::{RUNNERS_MAX, virtual_offers, with_virtual}; }
     { use stakehold_actors::domain::deadlines::{Deadline, Deadlines}; }
+    { use stakehold_actors::domain::delay::DelayRules; }
     { use stakehold_actors::domain::events::{Category, Event}; }
     { use stakehold_actors::domain::filed_answers::{Answer, AnswerSearch, Answers}; }
     { use stakehold_actors::domain::filed_details::{DetailSearch, Selection, UnsettledBet}; }
@@ -89,7 +90,7 @@ const _: () = {
     { use stakehold_actors::domain::sportsbook::{BookCommand, BookMessage, Derivation, EachWay, Exposure, FeedOdds,
         HouseTerms, HouseTotals, LEGS_MAX, Leg, LegRequest, LegResult, OddsSource, OddsView, Offer, OfferView, Outcome,
         PRICES, PricePolicy, PricedLeg, PricedTicket, RELATED_MAX, Reservation, RunnerRisk, TICKETS_MAX, Ticket,
-        TicketId, TicketRequest, TicketSearch, TicketSheet, TicketStatus, deduction, line_count}; }
+        TicketId, TicketRequest, TicketSearch, TicketSheet, TicketStatus, Withheld, deduction, line_count}; }
     { use stakehold_actors::domain::starting_price::{LIABILITY_MIN, OrderType, Reconciliation, RunnerSp, SpTerms,
         StartingPrices, WAITING_MAX, WAITING_PER_ACCOUNT_MAX}; }
     { use stakehold_actors::domain::statement::{Filing, LineKind, Page, STATEMENT_LINES, Sheet, Tree}; }

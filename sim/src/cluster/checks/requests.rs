@@ -137,9 +137,9 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Protect { account, .. }
         | Command::CancelEverywhere { account } => Some(cells.cell_of(kind::ACCOUNT, account.0)),
         Command::Fund(Fund { instruction, .. }) => Some(cells.cell_of(kind::ACCOUNT, instruction.account().0)),
-        Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. } => {
-            Some(cells.cell_of(kind::EVENT, definition.event.0))
-        }
+        Command::CreateMarket { definition, .. }
+        | Command::CreateMarketWith { definition, .. }
+        | Command::CreateFirmMarket { definition, .. } => Some(cells.cell_of(kind::EVENT, definition.event.0)),
         Command::Open { market }
         | Command::Suspend { market }
         | Command::TurnInPlay { market, .. }
@@ -151,6 +151,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Settle { market, .. }
         | Command::Resettle { market, .. }
         | Command::Reconcile { market }
+        | Command::SetDelayRules { market, .. }
         | Command::Finalise { market } => there(cells, *market),
         Command::Amend(call) => there(cells, call.market),
         Command::Payment(command) => Some(cells.cell_of(kind::ACCOUNT, command.account().0)),
@@ -221,6 +222,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         }
         Request::Amend(call) => Command::Amend(call),
         Request::Reconcile { market } => Command::Reconcile { market },
+        Request::SetDelayRules { market, rules } => Command::SetDelayRules { market, rules },
         Request::Protect { account, change } => Command::Protect { account, change },
         Request::RenewHeartbeat { account, timeout_ms, nonce } => {
             Command::RenewHeartbeat { account, timeout_ms, nonce }
@@ -257,6 +259,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::GetFunds { .. }
         | Request::AwaitCredits { .. }
         | Request::StartingPrices { .. }
+        | Request::GetDelayRules { .. }
         | Request::GetProtection { .. }
         | Request::Status
         | Request::Audit

@@ -52,6 +52,7 @@ pub fn command_of(request: BookRequest) -> Option<Command> {
         | BookRequest::Tickets { .. }
         | BookRequest::Odds { .. }
         | BookRequest::Offer { .. }
+        | BookRequest::Withheld { .. }
         | BookRequest::House
         | BookRequest::AllOdds { .. } => return None,
     })))

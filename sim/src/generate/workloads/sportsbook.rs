@@ -88,7 +88,9 @@ impl Maker<'_> {
 
     fn race(&mut self, market: MarketId, definition: &MarketDefinition, from_ms: u64, to_ms: u64) -> Race {
         let runners = definition.runners.iter().map(|runner| runner.id);
-        let prices: Vec<_> = runners.map(|runner| (runner, self.rng.between(101, 700) as u32)).collect();
+        let prices: Vec<_> = runners
+            .map(|runner| (runner, self.rng.between(101, 100 * definition.runners.len() as i64 + 50) as u32))
+            .collect();
         let has_places = definition.winners == 1 && prices.len() > 2;
         let each_way = has_places.then(|| self.place_market(definition, from_ms, to_ms));
         let is_fed = self.rng.percent(80);

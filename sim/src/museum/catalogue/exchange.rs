@@ -2,7 +2,7 @@
 
 use crate::museum::exhibit::{
     Exhibit,
-    Level::{Cluster, Core, Plan},
+    Level::{Cluster, Core, Plan, Rob},
     Need::*,
 };
 
@@ -273,4 +273,12 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Rule 4 also deducts for runners that were removed before the leg was reserved." },
     Exhibit { name: "payout.repeated_too_late", layer: "payments", level: Core, oracle: "Payments", also: &[], needs: &[],
         what: "A payout is repeated after the provider may have forgotten its idempotency key." },
+
+    // -- robberies --
+    Exhibit { name: "offer.stale_ceilings", layer: "sportsbook", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "Ceilings outlive their epoch, whatever book the remaining runners make." },
+    Exhibit { name: "offer.small_field", layer: "sportsbook", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "Fixed each-way terms are still quoted when removals have left too few runners." },
+    Exhibit { name: "market.uncovered_by_default", layer: "markets", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "A new market is `UNCOVERED` whatever the setting says, so a non-runner can leave debt." },
 ];

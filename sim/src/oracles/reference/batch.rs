@@ -36,13 +36,14 @@ pub(super) fn further_keys(instruction: &Instruction) -> impl Iterator<Item = Or
 
 impl Market {
     /// What the account must have put up once all orders rest.
-    pub fn after_batch(&self, batch: &Batch, format: u16) -> Result<i64, BatchRefusal> {
+    pub fn after_batch(&self, batch: &Batch, format: u16, has_waited: bool) -> Result<i64, BatchRefusal> {
         self.takes_orders()?;
         let mut more = vec![];
         for (order, sp) in orders(batch) {
             let resting = OrderRequest { fill_or_kill: false, ..order.clone() };
             let checked = match sp {
                 Some(_) => self.check_sp_order(&order),
+                None if has_waited => self.check_terms(&order),
                 None if order.index > 0 => {
                     self.check_terms(&order).and_then(|()| self.check_offers_with(&resting, &[], format))
                 }
@@ -56,7 +57,8 @@ impl Market {
 
     /// `culprit` becomes the index of the order that breaks a rule, if one does.
     pub fn place_batch(&mut self, batch: &Batch, with: With, culprit: &mut Option<u16>) -> Result<(), No> {
-        let after = self.after_batch(batch, with.format).inspect_err(|refused| *culprit = refused.index);
+        let after =
+            self.after_batch(batch, with.format, self.is_firm()).inspect_err(|refused| *culprit = refused.index);
         let after = after.map_err(|refused| No::Refused(refused.refusal))?;
         self.take_money(batch.account, batch.requests().map(|order| order.size.0).sum(), after, with)?;
         for (order, sp) in orders(batch) {
@@ -78,7 +80,8 @@ impl Cell {
     pub(super) fn taken_key(&self, market: &Market, mut keys: impl Iterator<Item = OrderKey>) -> Option<Refusal> {
         keys.find_map(|key| match self.verdicts.get(&key) {
             Some((_, Err(Refusal::Cancelled))) => Some(Refusal::Cancelled),
-            known => (known.is_some() || market.held.contains_key(&key)).then_some(Refusal::ReferenceReused),
+            known => (known.is_some() || market.held.contains_key(&key) || market.is_waiting(&key))
+                .then_some(Refusal::ReferenceReused),
         })
     }
 

@@ -37,14 +37,17 @@ impl Market {
         self.stake(account).and_then(|stake| stake.positions.get(&runner).copied()).unwrap_or_default()
     }
 
-    /// For an account whose only unmatched orders wait for the starting price.
+    /// For an account whose only unmatched orders wait for the starting price, or in a firm delay.
     fn worst_profit(&self, account: AccountId) -> i64 {
-        let waiting = self.stake(account).into_iter().flat_map(|stake| &stake.open).map(|at| &self.orders[*at]);
+        let waiting =
+            self.stake(account).into_iter().flat_map(|stake| &stake.open).map(|at| self.orders[*at].unmatched());
+        let waiting: Vec<_> =
+            waiting.chain(self.waiting_of(account).flat_map(|waiting| waiting.claim.clone())).collect();
         let worth = |runner: &RunnerId| {
-            let on_runner = waiting.clone().filter(|order| order.runner == *runner);
-            on_runner.fold(self.position(account, *runner), |(win, lose), order| match order.side {
-                Side::Back => (win, lose - order.remaining()),
-                Side::Lay => (win - order.remaining(), lose),
+            let on_runner = waiting.iter().copied().filter(|order| order.0 == *runner);
+            on_runner.fold(self.position(account, *runner), |(win, lose), (_, side, size, price, _)| match side {
+                Side::Back => (win, lose - size),
+                Side::Lay => (win - liability(size, price), lose),
             })
         };
         let worth: Vec<_> = self.live.iter().map(worth).collect();

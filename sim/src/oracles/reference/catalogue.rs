@@ -43,8 +43,9 @@ impl Cell {
             self.redefine(id);
         }
         if let Some(start) = update.start {
-            if start.is_some_and(|start| start <= self.stamp) && self.due.iter().any(|(_, due)| *due == Due::Start(id))
-            {
+            let is_past = start.is_some_and(|start| start <= self.stamp);
+            self.market(id)?.missed_start &= is_past;
+            if is_past && self.due.iter().any(|(_, due)| *due == Due::Start(id)) {
                 self.start(id);
             }
             self.due.retain(|(_, due)| *due != Due::Start(id));

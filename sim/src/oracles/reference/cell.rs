@@ -62,6 +62,8 @@ pub(super) const NON_RUNNER_RULES: u16 = 11;
 pub(super) const CATALOGUE: u16 = 11;
 /// From this format on there are amendments and reconciliations, and an expired heartbeat is remembered.
 const PRODUCTS: u16 = 11;
+/// From this format on there are firm delays, finishing orders and the stricter sportsbook.
+pub(super) const SAFEGUARDS: u16 = 12;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -76,6 +78,7 @@ type Verdicts = Table<OrderKey, (Option<Instruction>, Outcome)>;
 pub enum Told {
     Decided(OrderKey, Outcome),
     Pending(OrderKey, Minor, u8),
+    Delayed(OrderKey, Stamp),
     Trade(MarketId, Trade),
     Settled(MarketId, u32),
     HeartbeatExpired(AccountId),
@@ -106,6 +109,7 @@ pub(super) enum Due {
     Ticket(TicketId),
     /// The next step of reviewing tickets.
     Review,
+    Delay(MarketId),
 }
 
 #[derive(Debug)]
@@ -252,6 +256,7 @@ impl Cell {
                     self.end_held(&key, Refusal::InsufficientFunds);
                 }
                 Due::Settlement(market) => self.pay(market),
+                Due::Delay(market) => self.end_delays(market, None),
                 Due::Seal(market) => self.seal(market),
                 Due::Ticket(ticket) => self.ticket_due(ticket),
                 Due::Review => self.review_step(self.step),
@@ -282,7 +287,20 @@ impl Cell {
             Command::PutEvent { .. } | Command::UpdateMarket { .. } if self.format < CATALOGUE => {
                 Err(Refusal::WrongState)
             }
+            Command::CreateFirmMarket { .. } | Command::SetDelayRules { .. } if self.format < SAFEGUARDS => {
+                Err(Refusal::WrongState)
+            }
+            Command::SetDelayRules { market, rules } => {
+                let market = self.market(*market)?;
+                match market.status {
+                    MarketStatus::Closed => return Err(Refusal::MarketClosed),
+                    _ if market.in_play && market.rules.firm != rules.firm => return Err(Refusal::WrongState),
+                    _ => market.rules = *rules,
+                }
+                Ok(Verdict::Done)
+            }
             Command::CreateMarket { reference, .. }
+            | Command::CreateFirmMarket { reference, .. }
             | Command::PutEvent { reference, .. }
             | Command::UpdateMarket { reference, .. }
             | Command::CreateMarketWith { reference, .. }
@@ -353,15 +371,26 @@ impl Cell {
                 unreachable!("logins, administration, protection and cases have their own models at the core level")
             }
             Command::Raise { format } => {
-                let before = self.format;
-                self.format = before.max(*format);
-                if before < SEALS {
-                    self.seal_paid_markets_later();
-                }
-                let whole = self.format >= STATEMENTS_STAY;
-                self.wallets.values_mut().for_each(|wallet| wallet.is_whole |= whole);
+                self.raise(*format);
                 Ok(Verdict::Done)
             }
+        }
+    }
+
+    pub(super) fn raise(&mut self, format: u16) {
+        let before = self.format;
+        self.format = before.max(format);
+        if before < SEALS {
+            self.seal_paid_markets_later();
+        }
+        let whole = self.format >= STATEMENTS_STAY;
+        self.wallets.values_mut().for_each(|wallet| wallet.is_whole |= whole);
+        if before < SAFEGUARDS && format >= SAFEGUARDS {
+            for market in self.markets.values_mut() {
+                let runners = market.definition.runners.iter().map(|runner| runner.id);
+                market.removals = runners.filter(|runner| !market.live.contains(runner)).collect();
+            }
+            self.date_ceilings();
         }
     }
 
@@ -448,10 +477,18 @@ impl Cell {
             Command::CreateMarket { definition, .. } => {
                 self.create_market(definition, NonRunners::Uncovered, Catalogue::default())
             }
-            Command::CreateMarketWith { definition, options, default_non_runners, .. } => {
+            Command::CreateMarketWith { definition, options, default_non_runners, .. }
+            | Command::CreateFirmMarket { definition, options, default_non_runners, .. } => {
                 let default =
                     if options.catalogue.flags.cross_matching { NonRunners::None } else { *default_non_runners };
-                self.create_market(definition, options.non_runners.unwrap_or(default), (*options.catalogue).clone())
+                let verdict = self.create_market(
+                    definition,
+                    options.non_runners.unwrap_or(default),
+                    (*options.catalogue).clone(),
+                )?;
+                self.market(MarketId::new(self.id.0, self.created))?.rules.firm =
+                    matches!(command, Command::CreateFirmMarket { .. });
+                Ok(verdict)
             }
             Command::PutEvent { event, .. } => self.put_event(event),
             Command::UpdateMarket { market, update, .. } => self.update_market(*market, update),
@@ -460,11 +497,13 @@ impl Cell {
                 self.live(*market, |market| market.remove(*runner, *factor, format))
             }
             Command::Settle { market, result, .. } => {
+                self.require_places(*market, result)?;
                 self.live(*market, |market| market.settle(result).map(|()| Moves::default()))?;
                 self.due.insert((self.stamp, Due::Settlement(*market)));
                 Ok(Verdict::Done)
             }
             Command::Resettle { market, result, .. } => {
+                self.require_places(*market, result)?;
                 self.live(*market, |market| {
                     let rounding = market.resettle(result)?;
                     Ok(Moves { rounding: -rounding, ..Moves::default() })
@@ -521,7 +560,9 @@ impl Cell {
         self.created += 1;
         let id = MarketId::new(self.id.0, self.created);
         let market_version = u64::from(self.format >= CATALOGUE);
-        self.markets.insert(id, Market { non_runners, catalogue, market_version, ..Market::new(id, d.clone()) });
+        let is_scaled = self.format >= SAFEGUARDS && d.winners == 1;
+        self.markets
+            .insert(id, Market { non_runners, catalogue, market_version, is_scaled, ..Market::new(id, d.clone()) });
         self.events.entry(d.event).or_default().push(id);
         if let Some(start) = d.start.filter(|start| *start > self.stamp) {
             self.due.insert((start, Due::Start(id)));
@@ -532,6 +573,8 @@ impl Cell {
     pub(super) fn start(&mut self, market: MarketId) {
         if self.markets.get(&market).is_some_and(|m| m.status == MarketStatus::Open && !m.in_play) {
             let _ = self.live(market, |market| market.suspend().map(|()| Moves::default()));
+        } else if let Some(market) = self.markets.get_mut(&market) {
+            market.missed_start = self.format >= SAFEGUARDS;
         }
     }
 
@@ -578,6 +621,9 @@ impl Cell {
         let epoch = market.epoch;
         let outdated: Vec<OrderKey> =
             market.held.iter().filter(|(_, held)| held.admission.epoch != epoch).map(|(key, _)| key.clone()).collect();
+        if epoch != before.0 {
+            self.end_delays(id, Some(refusal));
+        }
         for key in outdated {
             self.end_held(&key, refusal);
         }

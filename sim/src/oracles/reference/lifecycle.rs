@@ -10,9 +10,9 @@ use stakehold_actors::domain::{
 
 use super::{
     auction::Auctions,
-    cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES},
+    cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES, SAFEGUARDS},
     market::Market,
-    rules::{Ratio, commission, fits, reduced, reduced_winnings},
+    rules::{Ratio, commission, fits, reduced, reduced_winnings, share},
 };
 
 /// What a step of a market's life moves between margins and wallets.
@@ -58,6 +58,7 @@ impl Market {
             MarketStatus::Closed => Err(Refusal::MarketClosed),
             MarketStatus::Open => Ok(()),
             _ if self.is_reconciling() => Err(Refusal::Reconciling),
+            _ if self.missed_start && !self.in_play => Err(Refusal::WrongState),
             MarketStatus::Inactive | MarketStatus::Suspended => {
                 (self.status, self.epoch) = (MarketStatus::Open, self.epoch + 1);
                 Ok(())
@@ -126,6 +127,8 @@ impl Market {
             self.status = MarketStatus::Suspended;
         }
         self.epoch += 1;
+        self.drop_claims();
+        self.removals.extend((format >= SAFEGUARDS).then_some(runner));
         for at in self.all_open() {
             if self.orders[at].runner == runner {
                 self.lapse(at);
@@ -176,9 +179,23 @@ impl Market {
 
     // -- the result --
 
-    fn check_result(&self, result: &MarketResult) -> Result<(), Refusal> {
-        let d = &self.definition;
-        if fits(result, &self.live, usize::from(d.winners), d.complete) { Ok(()) } else { Err(Refusal::InvalidResult) }
+    /// Stores the result, if it fits.
+    fn take_result(&mut self, given: &MarketResult) -> Result<(), Refusal> {
+        let (winners, mut result, mut finishing_order) = (usize::from(self.definition.winners), given.clone(), vec![]);
+        if let MarketResult::FinishingOrder(order) = given {
+            let named = order.concat();
+            let has_gap = order.is_empty() || order[..order.len() - 1].contains(&vec![]);
+            if has_gap || self.live.iter().filter(|runner| named.contains(runner)).count() != named.len() {
+                return Err(Refusal::InvalidResult);
+            }
+            result = MarketResult::Fractions(self.live.iter().map(|id| (*id, share(order, winners, *id))).collect());
+            finishing_order.clone_from(order);
+        }
+        if !fits(&result, &self.live, winners, self.definition.complete) {
+            return Err(Refusal::InvalidResult);
+        }
+        (self.result, self.finishing_order) = (Some(result), finishing_order);
+        Ok(())
     }
 
     pub fn settle(&mut self, result: &MarketResult) -> Result<(), Refusal> {
@@ -194,7 +211,7 @@ impl Market {
         if awaits_auction && *result != MarketResult::Void {
             return Err(Refusal::NotReconciled);
         }
-        self.check_result(result)?;
+        self.take_result(result)?;
         if self.is_reconciling() {
             self.auctions = Auctions::default();
         }
@@ -202,7 +219,8 @@ impl Market {
         for at in self.all_open() {
             self.lapse(at);
         }
-        (self.version, self.result, self.reached) = (1, Some(result.clone()), Some(0));
+        self.drop_claims();
+        (self.version, self.reached) = (1, Some(0));
         Ok(())
     }
 
@@ -211,8 +229,8 @@ impl Market {
         if self.version == 0 || self.reached.is_some() || self.finalised {
             return Err(Refusal::WrongState);
         }
-        self.check_result(result)?;
-        (self.version, self.result, self.reached) = (self.version + 1, Some(result.clone()), Some(0));
+        self.take_result(result)?;
+        (self.version, self.reached) = (self.version + 1, Some(0));
         let rounding = std::mem::take(&mut self.rounding);
         self.clearing += rounding;
         Ok(rounding)

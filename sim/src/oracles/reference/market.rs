@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         catalogue::Catalogue,
         command::{Admission, Instruction, OrderKey},
+        delay::DelayRules,
         options::NonRunners,
         starting_price::SpTerms,
         types::{
@@ -18,7 +19,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::{auction::Auctions, rules::cost};
+use super::{auction::Auctions, delay::Waiting, rules::cost};
 use crate::table::Table;
 
 /// Up to so many runners every set of winners is looked at; with more, the worst are picked.
@@ -132,6 +133,15 @@ pub struct Market {
     /// Stake that was ever matched, and that is unmatched.
     pub volume: i64,
     pub auctions: Auctions,
+    pub rules: DelayRules,
+    /// The instructions in a firm delay, in the order in which it ends.
+    pub waiting: Vec<Waiting>,
+    /// Whether the reserve also has the bound by scale.
+    pub is_scaled: bool,
+    pub missed_start: bool,
+    /// The removed runners in their order, as far as the format records it.
+    pub removals: Vec<RunnerId>,
+    pub finishing_order: Vec<Vec<RunnerId>>,
 
     pub version: u32,
     pub result: Option<MarketResult>,
@@ -172,6 +182,12 @@ impl Market {
             touched: vec![],
             volume: 0,
             auctions: Auctions::default(),
+            rules: DelayRules { firm: false, fill_or_kill: true },
+            waiting: vec![],
+            is_scaled: false,
+            missed_start: false,
+            removals: vec![],
+            finishing_order: vec![],
             version: 0,
             result: None,
             reached: None,
@@ -284,6 +300,12 @@ impl Market {
 
     /// What the account must have put up, with more unmatched orders, and one (by its place) left out.
     pub fn exposure_with(&self, account: AccountId, more: &[Unmatched], without: Option<usize>) -> i64 {
+        let claims = self.waiting_of(account).flat_map(|waiting| &waiting.claim);
+        let more: Vec<Unmatched> = claims.chain(more).copied().collect();
+        self.waiting_of(account).map(|waiting| waiting.floor).fold(self.worst_loss(account, &more, without), i64::max)
+    }
+
+    fn worst_loss(&self, account: AccountId, more: &[Unmatched], without: Option<usize>) -> i64 {
         if self.non_runners == NonRunners::Covered {
             return self.reserve(account, more, without);
         }

@@ -11,7 +11,7 @@ use stakehold_actors::{
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal},
     },
 };
-use stakehold_raft::CellId;
+use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
     cell::{
@@ -137,19 +137,22 @@ impl Cell {
             return Needed::Verdict(Err(Refusal::MarketFinal));
         }
         let Some(market) = self.markets.get(&key.market) else { return Needed::Funds(Minor::ZERO) };
+        if let Some(repeat) = market.repeat_of(instruction) {
+            return repeat.map_or_else(|refusal| Needed::Verdict(Err(refusal)), Needed::Delayed);
+        }
         if let Some(held) = market.held.get(&key) {
             return match held.instruction == *instruction {
                 true => Needed::More { short: Minor(held.short), attempt: held.attempt },
                 false => Needed::Verdict(Err(Refusal::ReferenceReused)),
             };
         }
-        if self.unmet_terms(market, instruction).is_some() {
+        if self.unmet_terms(market, instruction).or(market.broken_delay_rule(instruction)).is_some() {
             return Needed::Funds(Minor::ZERO);
         }
         let after = match instruction.action() {
             Action::Place(order) => market.after_placing(order, self.format),
             Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(.., after)| after),
-            Action::Batch(batch) => market.after_batch(batch, self.format).map_err(|refused| refused.refusal),
+            Action::Batch(batch) => market.after_batch(batch, self.format, false).map_err(|refused| refused.refusal),
             Action::CashOut(call) => {
                 let Err(No::Short(short)) = self.try_cash_out(call, self.with(market, key.account, 0)) else {
                     return Needed::Funds(Minor::ZERO);
@@ -172,6 +175,9 @@ impl Cell {
             }
             return outcome.map(Verdict::Accepted);
         }
+        if let Some(repeat) = self.markets.get(&instruction.market()).and_then(|market| market.repeat_of(instruction)) {
+            return repeat.map(Verdict::Delayed);
+        }
         if let Some(held) = self.held(instruction) {
             if held.instruction != *instruction {
                 return Err(Refusal::ReferenceReused);
@@ -181,7 +187,8 @@ impl Cell {
         let outcome = match self.attempt(instruction, admission, 0) {
             Err(No::Short(short)) => return Ok(Verdict::NeedsFunds(Minor(short))),
             Err(No::Refused(refusal)) => Err(refusal),
-            Ok(view) => Ok(view),
+            Ok(Err(due)) => return Ok(Verdict::Delayed(due)),
+            Ok(Ok(view)) => Ok(view),
         };
         self.decide(instruction, outcome.clone());
         outcome.map(Verdict::Accepted)
@@ -198,6 +205,12 @@ impl Cell {
         if let Some(outcome) = self.known(instruction) {
             self.give_back(market, account, amount.0);
             return self.told.push(Told::Decided(key, outcome));
+        }
+        if let Some(repeat) = self.markets.get(&market).and_then(|market| market.repeat_of(instruction)) {
+            self.give_back(market, account, amount.0);
+            let told = repeat
+                .map_or_else(|refusal| Told::Decided(key.clone(), Err(refusal)), |due| Told::Delayed(key.clone(), due));
+            return self.told.push(told);
         }
         let mut money = amount.0;
         if let Some(held) = self.held(instruction).cloned() {
@@ -228,8 +241,12 @@ impl Cell {
             (tried, refusal, money) = (Err(No::Short(short + money)), &None, 0);
         }
         let last = if self.format >= FUNDED_UNTIL_IT_FITS { 255 } else { 3 };
+        if let (Ok(_), Ok(market)) = (&tried, self.market(market)) {
+            market.stake_mut(account).discount = *discount_bp;
+        }
         let outcome = match tried {
-            Ok(view) => Ok(view),
+            Ok(Err(_)) => return,
+            Ok(Ok(view)) => Ok(view),
             Err(No::Refused(refusal)) => Err(refusal),
             Err(No::Short(_)) if refusal.is_some() => Err(refusal.unwrap_or(Refusal::InsufficientFunds)),
             Err(No::Short(_)) if *attempt >= last => Err(Refusal::InsufficientFunds),
@@ -252,23 +269,19 @@ impl Cell {
                 return;
             }
         };
-        match outcome {
-            Err(_) => self.give_back(market, account, money),
-            Ok(_) => {
-                if let Ok(market) = self.market(market) {
-                    market.stake_mut(account).discount = *discount_bp;
-                }
-            }
+        if outcome.is_err() {
+            self.give_back(market, account, money);
         }
         self.decide(instruction, outcome);
     }
 
+    /// The order, or the end of its firm delay.
     pub(super) fn attempt(
         &mut self,
         instruction: &Instruction,
         admission: &Admission,
         money: i64,
-    ) -> Result<OrderView, No> {
+    ) -> Result<Result<OrderView, Stamp>, No> {
         let (account, id, stamp) = (instruction.account(), instruction.market(), self.stamp);
         let market = self.markets.get(&id).ok_or(No::Refused(Refusal::UnknownMarket))?;
         let refusal = if stamp > admission.good_until {
@@ -280,15 +293,19 @@ impl Cell {
         } else if admission.epoch != market.epoch {
             Some(Refusal::MarketChanged)
         } else {
-            self.unmet_terms(market, instruction)
+            self.unmet_terms(market, instruction).or(market.broken_delay_rule(instruction))
         };
         if let Some(refusal) = refusal {
             return Err(No::Refused(refusal));
         }
-        self.carry_out(instruction, self.with(market, account, money))
+        let with = self.with(market, account, money);
+        if market.is_firm() {
+            return self.begin_delay(instruction, *admission, with).map(Err);
+        }
+        self.carry_out(instruction, with, None).map(Ok)
     }
 
-    fn with(&self, market: &Market, account: AccountId, money: i64) -> With {
+    pub(super) fn with(&self, market: &Market, account: AccountId, money: i64) -> With {
         let others = match market.definition.event_cap {
             None => vec![],
             Some(_) => self.events.get(&market.definition.event).cloned().unwrap_or_default(),
@@ -306,8 +323,14 @@ impl Cell {
         }
     }
 
-    /// Returns the instruction's first order, and stores the verdicts of any others.
-    fn carry_out(&mut self, instruction: &Instruction, with: With) -> Result<OrderView, No> {
+    /// Returns the instruction's first order, and stores the verdicts of any others. `moved` is the size that a replacement
+    /// has taken off the book before a firm delay.
+    pub(super) fn carry_out(
+        &mut self,
+        instruction: &Instruction,
+        with: With,
+        moved: Option<i64>,
+    ) -> Result<OrderView, No> {
         let (key, mut culprit) = (instruction.key(), None);
         let mut hedged = None;
         if let Action::CashOut(call) = instruction.action() {
@@ -319,7 +342,10 @@ impl Cell {
         let (fills, orders) = (market.fills.len(), market.orders.len());
         let done = match instruction.action() {
             Action::Place(order) => market.place(order, with),
-            Action::Replace(replacement) => market.replace(replacement, key.index, with),
+            Action::Replace(replacement) => match moved {
+                Some(size) => market.place_moved(replacement, key.index, size, with),
+                None => market.replace(replacement, key.index, with),
+            },
             Action::Batch(batch) => market.place_batch(batch, with, &mut culprit),
             Action::CashOut(_) => {
                 *market = hedged.expect("it was tried above");
@@ -434,6 +460,9 @@ impl Cell {
         }
         if reduction.is_some() {
             return Err(Refusal::InvalidReduction);
+        }
+        if self.market(key.market)?.cancel_later(key) {
+            return Ok(Verdict::Cancelled { order: None, cancelled: Minor::ZERO, released: Minor::ZERO });
         }
         if let Some(held) = self.end_held(key, Refusal::Cancelled) {
             let cancelled = match held.instruction.action() {

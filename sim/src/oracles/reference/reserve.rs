@@ -18,10 +18,11 @@ impl Market {
 
     /// `W'` and `X'` of one runner.
     fn sure_profits(&self, account: AccountId, runner: RunnerId, unmatched: &[Unmatched]) -> (i64, i64) {
-        let (mut stakes, mut lose) = (Vec::new(), 0);
+        let (mut stakes, mut backs, mut lose) = (Vec::new(), Vec::new(), 0);
         for fill in self.fills.iter().filter(|fill| fill.runner == runner) {
             if self.orders[fill.back].account == account {
                 stakes.push((fill.price, fill.stake / 100 * 100));
+                backs.extend((fill.stake >= 100).then_some((fill.price, fill.stake)));
                 lose -= fill.stake;
             }
             if self.orders[fill.lay].account == account {
@@ -39,11 +40,29 @@ impl Market {
                 Side::Lay => stakes.push((price, -size)),
             }
         }
+        let scaled = (self.is_scaled && sum == 0).then(|| worst_scaled(&backs, &stakes, self.live.len() as i128 - 1));
         for price in stakes.iter().map(|(price, _)| *price).collect::<BTreeSet<u32>>() {
             let net: i64 = stakes.iter().filter(|(at, _)| *at >= price).map(|(_, stake)| stake).sum();
             sum += i128::from(net.min(0)) * i128::from(price - below);
             below = price;
         }
-        (sum.div_euclid(100) as i64, lose.min(0))
+        ((sum.div_euclid(100) as i64).max(scaled.unwrap_or(i64::MIN)), lose.min(0))
     }
+}
+
+/// The least profit over all factors. The lays are the negative `stakes`. It tries every factor at which any price
+/// reaches 1.01, or does so after the rounding of all removals.
+fn worst_scaled(backs: &[(u32, i64)], stakes: &[(u32, i64)], removals: i128) -> i64 {
+    let kinks = stakes.iter().flat_map(|(price, _)| [202, 202 + removals].map(|to| (to, 2 * i128::from(*price))));
+    let profits = kinks.filter(|(to, from)| to <= from).chain([(0, 1), (1, 1)]).map(|(to, from)| {
+        // In halves of a hundredth, times `from`.
+        let scaled = |price: u32| 2 * i128::from(price) * to;
+        let won = backs.iter().filter(|(price, _)| scaled(*price) > (202 + removals) * from);
+        let won = won.map(|&(price, stake)| i128::from(stake) * (scaled(price) - (200 + removals) * from) - 200 * from);
+        let lost = stakes.iter().filter(|(_, stake)| *stake < 0);
+        let lost =
+            lost.map(|&(price, stake)| i128::from(stake) * (scaled(price).max(202 * from) - (200 - removals) * from));
+        won.chain(lost).sum::<i128>().div_euclid(200 * from)
+    });
+    profits.min().unwrap_or_default().min(0) as i64
 }

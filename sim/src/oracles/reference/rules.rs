@@ -123,6 +123,18 @@ pub fn fits(result: &MarketResult, live: &[RunnerId], winners: usize, complete: 
     sum.0 <= places * sum.1 && (!complete || sum.0 >= places * sum.1)
 }
 
+/// A runner's share of the first `places`.
+pub fn share(order: &[Vec<RunnerId>], places: usize, runner: RunnerId) -> WinFraction {
+    let position = order.iter().position(|tied| tied.contains(&runner));
+    let (ahead, tied) = position.map_or((places, 1), |at| (order[..at].concat().len(), order[at].len()));
+    let (numerator, denominator) = match (ahead..ahead + tied).filter(|place| *place < places).count() {
+        0 => (0, 1),
+        paid if paid == tied => (1, 1),
+        paid => (paid as u32, tied as u32),
+    };
+    WinFraction { numerator, denominator }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

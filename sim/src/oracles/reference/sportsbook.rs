@@ -4,10 +4,13 @@
 //! only sums. Each real message must be the summary of its note.
 //!
 //! - `offers`: the market's side.
-//! - `tickets`: the account's side.
+//! - `board`: which prices and terms are withheld.
+//! - `tickets`: the account's side. `booking`: a ticket whose cell serves the bet delay.
 //! - `returns`: a ticket's return, line by line.
 //! - `compare`: the comparison with the real cells.
 
+mod board;
+mod booking;
 pub(super) mod compare;
 mod offers;
 mod returns;
@@ -17,13 +20,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::Verdict,
-    sportsbook::{BookCommand, BookMessage, Exposure, HouseTerms, Outcome, Reservation, Ticket, TicketId},
+    sportsbook::{
+        BookCommand, BookMessage, Exposure, HouseTerms, LegQuestion, LegRisk, LegTerms, Outcome, Race, Reservation,
+        Ticket, TicketId,
+    },
     types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
 };
 use stakehold_raft::CellId;
 
 use self::{offers::Listing, tickets::Slip};
-use super::{cell::Cell, market::Market};
+use super::{
+    cell::{Cell, SAFEGUARDS},
+    market::Market,
+};
 
 /// The first format with a sportsbook.
 const SPORTSBOOK: u16 = 11;
@@ -56,25 +65,51 @@ pub struct Book {
 pub struct Standing {
     /// In the order of the market's definition.
     removed: Vec<(RunnerId, u32)>,
+    /// The same runners in the order of their removal.
+    removals: Vec<(RunnerId, u32)>,
     result: Option<MarketResult>,
+    order: Vec<Vec<RunnerId>>,
     is_final: bool,
 }
 
 impl Standing {
     fn of(market: &Market) -> Self {
         let removed = market.definition.runners.iter().filter_map(|r| Some((r.id, *market.factors.get(&r.id)?)));
-        Self { removed: removed.collect(), result: market.result.clone(), is_final: market.finalised }
+        let removals = market.removals.iter().map(|runner| (*runner, market.factors[runner])).collect();
+        Self {
+            removed: removed.collect(),
+            removals,
+            result: market.result.clone(),
+            order: market.finishing_order.clone(),
+            is_final: market.finalised,
+        }
     }
 }
 
 #[derive(Clone, Debug)]
 pub enum Note {
     Reserve(Reservation),
-    Reserved { reservation: Reservation, related: Vec<Reference>, removed: Vec<(RunnerId, u32)> },
-    Declined(Reservation, Refusal),
+    Reserved {
+        reservation: Reservation,
+        related: Vec<Reference>,
+        removed: Vec<(RunnerId, u32)>,
+    },
+    Declined(TicketId, u8, Refusal),
     Release(Vec<(TicketId, Exposure)>),
-    Outcome(MarketId, Standing),
+    /// With the sender's format.
+    Outcome(MarketId, Standing, u16),
     Terms(HouseTerms),
+    Ask(TicketId, u8, LegRisk, LegQuestion),
+    Booked {
+        ticket: TicketId,
+        leg: u8,
+        risk: LegRisk,
+        related: Vec<Reference>,
+        terms: LegTerms,
+        removed: Vec<(RunnerId, u32)>,
+    },
+    Quoted(TicketId, u8, u32),
+    Raised(TicketId, u8, LegRisk),
 }
 
 impl Note {
@@ -86,7 +121,7 @@ impl Note {
             Self::Reserved { reservation: Reservation { ticket, leg, exposure, .. }, related, removed } => {
                 BookMessage::Reserved { ticket, leg, exposure, related, deducted: deducted(&removed) }
             }
-            Self::Declined(Reservation { ticket, leg, .. }, refusal) => BookMessage::Declined { ticket, leg, refusal },
+            Self::Declined(ticket, leg, refusal) => BookMessage::Declined { ticket, leg, refusal },
             Self::Release(legs) => {
                 let mut sums: BTreeMap<_, Minor> = BTreeMap::new();
                 for (_, leg) in legs {
@@ -95,10 +130,22 @@ impl Note {
                 let exposure = |((market, runner, is_single), risk)| Exposure { market, runner, is_single, risk };
                 BookMessage::Release(sums.into_iter().map(exposure).collect())
             }
-            Self::Outcome(market, Standing { removed, result, is_final }) => {
+            Self::Outcome(market, Standing { removed, removals, result, order, is_final }, format) => {
                 let (deducted, removed) = (deducted(&removed), removed.iter().map(|(runner, _)| *runner).collect());
-                BookMessage::Outcome(market, Outcome { removed, deducted, result, is_final })
+                let outcome = Outcome { removed, deducted, result, is_final };
+                let race = Race { factors: removals.iter().map(|(_, factor)| *factor).collect(), order };
+                if format >= SAFEGUARDS {
+                    BookMessage::OutcomeWith(market, outcome, race)
+                } else {
+                    BookMessage::Outcome(market, outcome)
+                }
             }
+            Self::Ask(ticket, leg, risk, question) => BookMessage::Ask { ticket, leg, risk, question },
+            Self::Booked { ticket, leg, risk, related, terms, .. } => {
+                BookMessage::Booked { ticket, leg, risk, related, terms }
+            }
+            Self::Quoted(ticket, leg, price) => BookMessage::Quoted { ticket, leg, price },
+            Self::Raised(ticket, leg, risk) => BookMessage::Raised { ticket, leg, risk },
             Self::Terms(terms) => BookMessage::Terms(terms),
         }
     }
@@ -131,12 +178,36 @@ impl Cell {
         match note {
             Note::Reserve(reservation) => {
                 let answer = self.reserve_leg(from, reservation);
-                self.send_note(from, answer.unwrap_or_else(|refusal| Note::Declined(reservation, refusal)));
+                self.send_note(
+                    from,
+                    answer.unwrap_or_else(|refusal| Note::Declined(reservation.ticket, reservation.leg, refusal)),
+                );
             }
             Note::Reserved { reservation, related, removed } => self.leg_reserved(reservation, related, removed),
-            Note::Declined(leg, refusal) => self.refuse_ticket(leg.ticket, refusal, Some(leg.leg.into())),
+            Note::Declined(ticket, leg, refusal) => self.give_up(ticket, refusal, Some(leg.into())),
+            Note::Ask(ticket, leg, risk, question) => {
+                self.raise(SAFEGUARDS);
+                let answer = self.answer(from, ticket, leg, risk, question);
+                self.send_note(from, answer.unwrap_or_else(|refusal| Note::Declined(ticket, leg, refusal)));
+            }
+            Note::Booked { ticket, leg, risk, related, terms, removed } => {
+                if self.charge(ticket, leg.into(), risk) {
+                    self.leg_booked(ticket, leg.into(), related, terms, removed);
+                }
+            }
+            Note::Quoted(ticket, leg, price) => self.leg_quoted(ticket, leg.into(), price),
+            Note::Raised(ticket, leg, risk) => {
+                if self.charge(ticket, leg.into(), risk) && self.missing_risk(ticket).is_empty() {
+                    self.accept(ticket);
+                }
+            }
             Note::Release(legs) => self.release_risk(&legs),
-            Note::Outcome(market, standing) => self.learn(market, standing),
+            Note::Outcome(market, standing, format) => {
+                if format >= SAFEGUARDS {
+                    self.raise(SAFEGUARDS);
+                }
+                self.learn(market, standing);
+            }
             Note::Terms(terms) if self.format >= SPORTSBOOK => self.book.terms = terms,
             Note::Terms(_) => {}
         }

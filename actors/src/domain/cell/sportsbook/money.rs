@@ -24,10 +24,8 @@ impl Cell {
             note(wallet, ctx.stamp, ticket, LineKind::Fund, ticket.stake);
         });
         ctx.post(Account::Wallet(ticket.account), ticket.stake_account(), ticket.stake);
-        let totals = &mut self.sportsbook.house.totals;
-        totals.open_tickets += 1;
-        totals.stakes += i128::from(ticket.stake.0);
-        totals.risk += i128::from(ticket.risk().0);
+        self.sportsbook.house.totals.open_tickets += 1;
+        self.sportsbook.count(live, 1);
         live.is_at_risk = true;
     }
 
@@ -35,10 +33,8 @@ impl Cell {
     pub(super) fn end_risk(&mut self, live: &mut LiveTicket) {
         let ticket = &live.ticket;
         self.change_wallet(ticket, |wallet| wallet.in_tickets -= ticket.stake);
-        let totals = &mut self.sportsbook.house.totals;
-        totals.open_tickets -= 1;
-        totals.stakes -= i128::from(ticket.stake.0);
-        totals.risk -= i128::from(ticket.risk().0);
+        self.sportsbook.house.totals.open_tickets -= 1;
+        self.sportsbook.count(live, -1);
         live.is_at_risk = false;
     }
 
@@ -80,6 +76,13 @@ impl Cell {
 }
 
 impl Sportsbook {
+    /// Adds a ticket's stake and risk to the totals, or with -1 takes them off.
+    pub(super) fn count(&mut self, live: &LiveTicket, sign: i128) {
+        self.house.totals.stakes += sign * i128::from(live.ticket.stake.0);
+        self.house.totals.risk += sign * i128::from(live.ticket.risk().0);
+        self.multiples_risk += sign * i128::from(live.multiples_risk().0);
+    }
+
     /// The tickets that hold their stake.
     pub(in crate::domain::cell) fn at_risk(&self) -> impl Iterator<Item = &Ticket> {
         self.tickets.live.iter().filter(|(_, live)| live.is_at_risk).map(|(_, live)| &live.ticket)

@@ -1,12 +1,11 @@
-//! The market's side of the sportsbook: offers, odds, reservations and outcomes.
-
-use stakehold_raft::{CellId, machine::Stamp};
+//! The market's side of the sportsbook: offers, odds and outcomes.
 
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
+    format,
     market::Market,
-    sportsbook::{BookMessage, Exposure, FeedOdds, OddsSource, Offer, Reservation, listing::Listing},
-    types::{MarketId, MarketStatus, Minor, Refusal, RunnerId},
+    sportsbook::{BookMessage, FeedOdds, OddsSource, Offer, listing::Listing, standard_terms},
+    types::{MarketId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
 };
 
 impl Cell {
@@ -17,7 +16,9 @@ impl Cell {
             if let OddsSource::Derived(derivation) = &offer.source {
                 require_runners(market, &derivation.ceilings)?;
             }
-            if let Some(terms) = offer.each_way {
+            let is_race = market.definition().winners == 1 && market.definition().complete;
+            let has_places = is_race && self.format >= format::BOOK_SAFEGUARDS;
+            if let Some(terms) = offer.each_way.filter(|terms| !(terms.is_standard() && has_places)) {
                 let fits = |place: &Market| {
                     let (win, place) = (market.definition(), place.definition());
                     place.event == win.event && place.winners > win.winners
@@ -25,7 +26,9 @@ impl Cell {
                 self.market(terms.place_market).filter(|place| fits(place)).ok_or(Refusal::InvalidPlaceMarket)?;
             }
         }
+        let epoch = Some(market.trading_epoch()).filter(|_| self.format >= format::BOOK_SAFEGUARDS);
         let listing = self.listing_mut(id);
+        listing.supplement.ceilings_epoch = epoch.unwrap_or_default();
         // Prices from before a pause or another source must not come back.
         if offer.as_ref().is_none_or(|offer| offer.source != OddsSource::Feed) {
             listing.feed.iter_mut().for_each(|feed| feed.prices.clear());
@@ -50,13 +53,41 @@ impl Cell {
         Ok(())
     }
 
-    fn unsettled_market(&self, id: MarketId) -> Result<&Market, Refusal> {
+    /// Migrates the offers to [`format::BOOK_SAFEGUARDS`]: their ceilings last for the present epoch.
+    pub(in crate::domain::cell) fn date_ceilings(&mut self) {
+        for id in self.sportsbook.listings.iter().map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.listing_mut(id).supplement.ceilings_epoch = self.market(id).map_or(0, Market::trading_epoch);
+        }
+    }
+
+    /// Checks that a result decides the place part of every leg on standard terms.
+    pub(in crate::domain::cell) fn check_finishing_order(
+        &self,
+        id: MarketId,
+        result: &MarketResult,
+    ) -> Result<(), Refusal> {
+        let named = match result {
+            MarketResult::Void => return Ok(()),
+            MarketResult::Fractions(_) => 1,
+            MarketResult::FinishingOrder(_) if self.format < format::MARKET_SAFEGUARDS => {
+                return Err(Refusal::InvalidResult);
+            }
+            MarketResult::FinishingOrder(order) if order.last().is_some_and(Vec::is_empty) => return Ok(()),
+            MarketResult::FinishingOrder(order) => order.iter().map(Vec::len).sum(),
+        };
+        let is_handicap = self.sportsbook.listings.get(&id).and_then(|listing| listing.supplement.standard_terms);
+        let Some((market, is_handicap)) = self.market(id).zip(is_handicap) else { return Ok(()) };
+        let (places, _) = standard_terms(market.live_runners().count(), is_handicap);
+        if named < places { Err(Refusal::FinishingOrderRequired) } else { Ok(()) }
+    }
+
+    pub(super) fn unsettled_market(&self, id: MarketId) -> Result<&Market, Refusal> {
         let market = self.market(id).ok_or(Refusal::UnknownMarket)?;
         if market.status() == MarketStatus::Closed { Err(Refusal::MarketClosed) } else { Ok(market) }
     }
 
     /// The market must exist.
-    fn listing_mut(&mut self, id: MarketId) -> &mut Listing {
+    pub(super) fn listing_mut(&mut self, id: MarketId) -> &mut Listing {
         if self.sportsbook.listings.get(&id).is_none() {
             let outcome = self.market(id).expect("the caller has found it").outcome();
             self.sportsbook.listings.insert(id, Listing { outcome, ..Listing::default() });
@@ -64,62 +95,11 @@ impl Cell {
         self.sportsbook.listings.get_or_default(id)
     }
 
-    pub(super) fn reserve_leg(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, reservation: Reservation) {
-        let Reservation { ticket, leg, .. } = reservation;
-        let answer = self.try_reserve(ctx.stamp, from, reservation);
-        self.send_to_book(ctx, from, answer.unwrap_or_else(|refusal| BookMessage::Declined { ticket, leg, refusal }));
-    }
-
-    fn try_reserve(&mut self, now: Stamp, from: CellId, reservation: Reservation) -> Result<BookMessage, Refusal> {
-        let Reservation { ticket, leg, exposure, terms, good_until } = reservation;
-        let market = self.market(exposure.market).ok_or(Refusal::UnknownMarket)?;
-        if now > good_until {
-            return Err(Refusal::Expired);
-        }
-        market.status().require_open()?;
-        if market.epoch() != terms.epoch {
-            return Err(Refusal::MarketChanged);
-        }
-        market.require_runner(exposure.runner)?;
-        let listing = self.sportsbook.listings.get(&exposure.market).ok_or(Refusal::NotOffered)?;
-        if listing.quote(now, market, exposure.runner).ok_or(Refusal::NotOffered)? < terms.price {
-            return Err(Refusal::PriceChanged);
-        }
-        if let Some(each_way) = terms.each_way {
-            let has_runner = |place: &Market| place.require_runner(exposure.runner).is_ok();
-            if self.each_way_terms(listing) != Some(each_way)
-                || !self.market(each_way.place_market).is_some_and(has_runner)
-            {
-                return Err(Refusal::EachWayNotOffered);
-            }
-        }
-        let related = listing.related(market);
-
-        let listing = self.listing_mut(exposure.market);
-        listing.reserve(exposure)?;
-        listing.subscribers.insert(from);
-        let (deducted, risk_peak) = (listing.outcome.deducted, listing.risk_peak);
-        if let Some(each_way) = terms.each_way {
-            let place = self.listing_mut(each_way.place_market);
-            place.subscribers.insert(from);
-            place.risk_peak = place.risk_peak.max(risk_peak);
-        }
-        Ok(BookMessage::Reserved { ticket, leg, exposure, related, deducted })
-    }
-
-    pub(super) fn release_risk(&mut self, exposures: Vec<Exposure>) {
-        for exposure in exposures {
-            if let Some(listing) = self.sportsbook.listings.get_mut(&exposure.market) {
-                listing.release(exposure);
-            }
-        }
-    }
-
     /// Tells each subscribing cell of a removal, result or finalisation. Must follow every transition of a market.
     pub(in crate::domain::cell) fn publish_outcome(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let Some((listing, market)) = self.sportsbook.listings.get(&id).zip(self.market(id)) else { return };
-        let outcome = market.outcome();
-        if outcome == listing.outcome {
+        let (outcome, race) = (market.outcome(), market.race());
+        if outcome == listing.outcome && race.order == listing.supplement.order {
             return;
         }
         let subscribers = listing.subscribers.clone();
@@ -130,10 +110,15 @@ impl Cell {
             if outcome.result.is_some() {
                 listing.risks.clear();
             }
-            listing.outcome = outcome.clone();
+            (listing.outcome, listing.supplement.order) = (outcome.clone(), race.order.clone());
         }
+        let message = if self.format >= format::BOOK_SAFEGUARDS {
+            BookMessage::OutcomeWith(id, outcome, race)
+        } else {
+            BookMessage::Outcome(id, outcome)
+        };
         for cell in subscribers {
-            self.send_to_book(ctx, cell, BookMessage::Outcome(id, outcome.clone()));
+            self.send_to_book(ctx, cell, message.clone());
         }
     }
 

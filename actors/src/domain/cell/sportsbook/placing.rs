@@ -2,13 +2,15 @@
 
 use stakehold_raft::machine::Stamp;
 
+use super::booking::ANSWER_MS_MAX;
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
+    format,
     ordering::{batch::BatchRefusal, deadlines::Deadline},
     retries::content::content,
     sportsbook::{
         Leg, LegRequest, PRICES, PricedLeg, PricedTicket, TICKETS_MAX, Ticket, TicketId, TicketRequest, TicketStatus,
-        line_count, tickets::LiveTicket,
+        booking::Booking, tickets::LiveTicket,
     },
     types::{Minor, Refusal},
 };
@@ -34,6 +36,9 @@ impl Cell {
 
         self.sportsbook.house.last_ticket += 1;
         let id = self.newest_ticket();
+        let has_booking = self.format >= format::BOOK_SAFEGUARDS;
+        let is_held = is_held && !has_booking;
+        let good_until = if has_booking { good_until.min(ctx.stamp.saturating_add(ANSWER_MS_MAX)) } else { good_until };
         let mut live = LiveTicket {
             ticket: draft(id, ctx.stamp, &request, prices.as_deref().unwrap_or_default()),
             content: content(&request),
@@ -43,11 +48,12 @@ impl Cell {
             related: Vec::new(),
             refusal: None,
             is_at_risk: false,
+            booking: prices.as_ref().ok().filter(|_| has_booking).map(|prices| Booking::new(&request, prices)),
         };
         let checked = prices.and_then(|prices| {
             self.check_ticket(ctx.stamp, &mut live)?;
             self.check_stake(ctx.stamp, &live.ticket)?;
-            self.check_bankroll(live.ticket.risk())?;
+            self.check_bankroll(&live, None)?;
             Ok(prices)
         });
         match checked {
@@ -55,7 +61,9 @@ impl Cell {
                 self.take_stake(ctx, &mut live);
                 self.head.deadlines.set(good_until.saturating_add(1), Deadline::Ticket(id));
                 self.sportsbook.tickets.insert(live);
-                if !is_held {
+                if has_booking {
+                    self.book_legs(ctx, id);
+                } else if !is_held {
                     self.reserve_legs(ctx, id, &prices);
                 }
             }
@@ -81,13 +89,14 @@ impl Cell {
             let mut live = LiveTicket { ticket, good_until, is_held: false, ..held.clone() };
             self.check_ticket(ctx.stamp, &mut live)?;
             if live.ticket.risk() > held.ticket.risk() {
-                self.check_bankroll(live.ticket.risk() - held.ticket.risk())?;
+                self.check_bankroll(&live, Some(&held))?;
             }
             Ok((live, prices))
         });
         match repriced {
             Ok((live, prices)) => {
-                self.sportsbook.house.totals.risk += i128::from((live.ticket.risk() - held.ticket.risk()).0);
+                self.sportsbook.count(&held, -1);
+                self.sportsbook.count(&live, 1);
                 self.head.deadlines.clear(held.good_until.saturating_add(1), Deadline::Ticket(id));
                 self.head.deadlines.set(live.good_until.saturating_add(1), Deadline::Ticket(id));
                 // The place markets that the ticket watches may have changed.
@@ -119,7 +128,7 @@ impl Cell {
 
     /// Also sets the ticket's stake and greatest return.
     fn check_ticket(&self, now: Stamp, live: &mut LiveTicket) -> Result<(), BatchRefusal> {
-        let ticket = &mut live.ticket;
+        let ticket = &live.ticket;
         if now > live.good_until {
             return Err(Refusal::Expired.into());
         }
@@ -133,11 +142,7 @@ impl Cell {
                 return Err(at_leg(Refusal::RelatedLegs));
             }
         }
-        let greatest = ticket.greatest_return().filter(|greatest| *greatest <= self.house_terms().max_return);
-        ticket.max_return = greatest.ok_or(Refusal::ReturnLimit)?;
-        // Every line of the greatest return pays at least its stake, so this cannot overflow.
-        ticket.stake = Minor(ticket.unit.0 * line_count(ticket.legs.len(), &ticket.sizes, ticket.each_way) as i64);
-        Ok(())
+        Ok(live.assess(self.house_terms().max_return)?)
     }
 
     fn check_stake(&self, now: Stamp, ticket: &Ticket) -> Result<(), Refusal> {
@@ -152,9 +157,15 @@ impl Cell {
         if wallet.available() < ticket.stake { Err(Refusal::InsufficientFunds) } else { Ok(()) }
     }
 
-    fn check_bankroll(&self, more_risk: Minor) -> Result<(), Refusal> {
+    /// `counted` is the same ticket at the prices with which the totals have it.
+    pub(super) fn check_bankroll(&self, live: &LiveTicket, counted: Option<&LiveTicket>) -> Result<(), Refusal> {
+        let more = |risk: fn(&LiveTicket) -> Minor| i128::from((risk(live) - counted.map(risk).unwrap_or_default()).0);
         let (bankroll, totals) = (self.house_terms().bankroll, self.house_totals());
-        let fits = totals.risk + i128::from(more_risk.0) <= i128::from(bankroll.0) + totals.result;
+        let (room, multiples) = (i128::from(bankroll.0) + totals.result, more(LiveTicket::multiples_risk));
+        // Half is kept for singles, since a multiple's risk costs its holder almost nothing.
+        let crowds_singles =
+            live.booking.is_some() && multiples > 0 && 2 * (self.sportsbook.multiples_risk + multiples) > room;
+        let fits = totals.risk + more(|live| live.ticket.risk()) <= room && !crowds_singles;
         if fits && bankroll.is_positive() { Ok(()) } else { Err(Refusal::LiabilityLimit) }
     }
 }

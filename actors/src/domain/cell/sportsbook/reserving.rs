@@ -9,7 +9,9 @@ use crate::domain::{
     archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
     ordering::{batch::BatchRefusal, deadlines::Deadline},
-    sportsbook::{BookMessage, Exposure, PricedLeg, Reservation, TicketId, TicketStatus, tickets::LiveTicket},
+    sportsbook::{
+        BookMessage, Exposure, PricedLeg, Reservation, TicketId, TicketStatus, booking::Stage, tickets::LiveTicket,
+    },
     types::{Reference, Refusal},
 };
 
@@ -31,7 +33,7 @@ impl Cell {
         }
     }
 
-    fn waiting_ticket(&self, id: TicketId) -> Option<&LiveTicket> {
+    pub(super) fn waiting_ticket(&self, id: TicketId) -> Option<&LiveTicket> {
         self.sportsbook.tickets.live.get(&id).filter(|live| live.ticket.status == TicketStatus::Waiting)
     }
 
@@ -44,18 +46,37 @@ impl Cell {
         keys: Vec<Reference>,
         deducted: u32,
     ) {
-        let live = self.sportsbook.tickets.live.get_mut(&id);
-        let Some(live) = live.filter(|live| live.ticket.status == TicketStatus::Waiting) else {
+        if self.waiting_ticket(id).is_none() {
             return self.release_legs(ctx, vec![exposure]);
-        };
+        }
+        if self.note_reserved(ctx, id, leg, keys, deducted) {
+            self.open_ticket(ctx, id);
+        }
+    }
+
+    /// Refuses the waiting ticket if the leg is related to another. Returns whether all legs are now reserved.
+    pub(super) fn note_reserved(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: TicketId,
+        leg: u8,
+        keys: Vec<Reference>,
+        deducted: u32,
+    ) -> bool {
+        let live = self.sportsbook.tickets.live.get_mut(&id).expect("it waits");
         live.reserved[usize::from(leg)] = Some(deducted);
-        if let Some(&(_, other)) = live.related.iter().find(|(key, _)| keys.contains(key)) {
-            return self.refuse_ticket(ctx, id, Refusal::RelatedLegs, Some(leg.max(other)));
+        let relates =
+            |a: &Reference, b: &Reference| a == b || (live.booking.is_some() && (has_part(a, b) || has_part(b, a)));
+        if let Some(&(_, other)) = live.related.iter().find(|(key, _)| keys.iter().any(|own| relates(own, key))) {
+            self.refuse_ticket(ctx, id, Refusal::RelatedLegs, Some(leg.max(other)));
+            return false;
         }
         live.related.extend(keys.into_iter().map(|key| (key, leg)));
-        if live.reserved.contains(&None) {
-            return;
-        }
+        !live.reserved.contains(&None)
+    }
+
+    pub(super) fn open_ticket(&mut self, ctx: &mut ApplyContext<'_>, id: TicketId) {
+        let live = self.sportsbook.tickets.live.get_mut(&id).expect("it waits");
         (live.ticket.status, live.related) = (TicketStatus::Open, Vec::new());
         self.head.deadlines.clear(live.good_until.saturating_add(1), Deadline::Ticket(id));
         let ticket = live.ticket.clone();
@@ -74,8 +95,7 @@ impl Cell {
     ) {
         let Some(mut live) = self.waiting_ticket(id).cloned() else { return };
         self.head.deadlines.clear(live.good_until.saturating_add(1), Deadline::Ticket(id));
-        let reserved = (0..live.reserved.len()).filter(|leg| live.reserved[*leg].is_some());
-        let exposures = reserved.map(|leg| live.exposure(leg)).collect();
+        let exposures = live.exposures();
         self.end_risk(&mut live);
         self.pay_ticket(ctx, &live.ticket, live.ticket.stake_account(), LineKind::Return, live.ticket.stake);
         live.ticket.status = TicketStatus::Refused;
@@ -90,18 +110,20 @@ impl Cell {
         let due = now.saturating_add(REFUSAL_KEPT_MS) / 1_000 * 1_000;
         self.head.deadlines.set(due, Deadline::Ticket(live.ticket.ticket));
         (live.ticket.status, live.refusal, live.is_held) = (TicketStatus::Refused, Some(refusal), false);
-        (live.ticket.legs, live.reserved, live.related) = Default::default();
+        (live.ticket.legs, live.reserved, live.related, live.booking) = Default::default();
         self.sportsbook.tickets.insert(live);
     }
 
-    /// Refuses a ticket that still waits, or forgets a refused one.
+    /// Ends a ticket's delay or its wait for an answer, or forgets a refused one.
     pub(in crate::domain::cell) fn ticket_due(&mut self, ctx: &mut ApplyContext<'_>, id: TicketId) {
         let Some(live) = self.sportsbook.tickets.live.get(&id) else { return };
         if live.refusal.is_some() {
             self.sportsbook.tickets.remove(id);
+        } else if live.booking.as_ref().is_some_and(|booking| booking.stage == Stage::Delayed) {
+            self.end_ticket_delay(ctx, id);
         } else {
             let silent = live.reserved.iter().position(Option::is_none).filter(|_| !live.is_held).map(|leg| leg as u8);
-            self.refuse_ticket(ctx, id, Refusal::Expired, silent);
+            self.leg_failed(ctx, id, Refusal::Expired, silent);
         }
     }
 
@@ -118,4 +140,10 @@ impl Cell {
             self.send_to_book(ctx, cell, BookMessage::Release(exposures));
         }
     }
+}
+
+/// Whether the first key is that of a whole event, and the second names a part of it.
+fn has_part(whole: &Reference, part: &Reference) -> bool {
+    whole.as_str().strip_prefix("event-").is_some_and(|id| id.parse::<u64>().is_ok())
+        && part.as_str().strip_prefix(whole.as_str()).is_some_and(|rest| rest.starts_with('-'))
 }

@@ -7,14 +7,15 @@ use crate::domain::{
     command::{CreditKind, CreditLine},
     money::ledger::Account,
     ordering::deadlines::Deadline,
-    sportsbook::{Exposure, Leg, Outcome, TicketId, TicketStatus, tickets::LiveTicket},
+    sportsbook::{Exposure, Leg, Outcome, Race, TicketId, TicketStatus, tickets::LiveTicket},
     types::{MarketId, Minor},
 };
 
 impl Cell {
-    pub(super) fn learn_outcome(&mut self, ctx: &ApplyContext<'_>, market: MarketId, outcome: Outcome) {
+    pub(super) fn learn_outcome(&mut self, ctx: &ApplyContext<'_>, market: MarketId, outcome: Outcome, race: Race) {
         let Some(watch) = self.sportsbook.tickets.watches.get_mut(&market) else { return };
         (watch.outcome, watch.visited) = (outcome, None);
+        watch.race = race;
         self.sportsbook.house.to_visit.insert(market);
         self.head.deadlines.set(self.next_step(ctx), Deadline::TicketStep);
     }
@@ -55,7 +56,7 @@ impl Cell {
         let mut released = Vec::new();
         if let Some(due) = due.filter(|_| live.is_at_risk) {
             // A market with a result has dropped its risk by itself.
-            let exposures = (0..live.reserved.len()).map(|leg| live.exposure(leg));
+            let exposures = live.exposures().into_iter();
             released.extend(exposures.filter(|exposure| tickets.outcome(exposure.market).result.is_none()));
             self.settle_ticket(ctx, &mut live, due);
         } else {

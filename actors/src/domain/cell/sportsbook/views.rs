@@ -5,9 +5,12 @@ use stakehold_raft::machine::Stamp;
 use crate::domain::{
     cell::Cell,
     containers::paging::Paged,
+    format,
+    market::Market,
     ordering::batch::BatchRefusal,
     sportsbook::{
-        EachWay, HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketId, TicketSearch, listing::Listing,
+        HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketId, TicketSearch, Withheld, board::Board,
+        booking::Stage, listing::Listing,
     },
     types::{AccountId, MarketId, MarketStatus},
 };
@@ -18,14 +21,16 @@ impl Cell {
         let (market, listing) = (self.market(id)?, self.sportsbook.listings.get(&id));
         let runners = market.definition().runners.iter().map(|runner| runner.id);
         let (live, removed): (Vec<_>, _) = runners.partition(|runner| market.require_runner(*runner).is_ok());
-        let quote = |runner| (runner, listing.and_then(|listing| listing.quote(now, market, runner)));
+        let board = listing.map(|listing| self.board(now, listing, market));
+        let quoting = listing.filter(|_| board.is_some_and(|board| board.has_quotes));
+        let quote = |runner| (runner, quoting.and_then(|listing| listing.quote(now, market, runner)));
         Some(OddsView {
             market: id,
             status: market.status(),
             epoch: market.epoch(),
             sequence: listing.and_then(|listing| listing.current_feed(market)).map_or(0, |feed| feed.sequence),
             bet_delay_ms: market.bet_delay_ms(),
-            each_way: listing.and_then(|listing| self.each_way_terms(listing)),
+            each_way: board.and_then(|board| board.each_way),
             quotes: live.into_iter().map(quote).collect(),
             removed,
         })
@@ -38,10 +43,38 @@ impl Cell {
         Paged::scan(offered.map(|(id, _)| *id), limit, |id| self.odds(now, id))
     }
 
-    /// Each-way terms apply only while the place market is open.
-    pub(super) fn each_way_terms(&self, listing: &Listing) -> Option<EachWay> {
-        let terms = listing.offer.as_ref()?.each_way?;
-        (self.market(terms.place_market)?.status() == MarketStatus::Open).then_some(terms)
+    pub(super) fn board(&self, now: Stamp, listing: &Listing, market: &Market) -> Board {
+        let terms = listing.offer.as_ref().and_then(|offer| offer.each_way);
+        let place = terms.and_then(|terms| self.market(terms.place_market));
+        if self.format >= format::BOOK_SAFEGUARDS {
+            let ids = self.head.events.get(&market.definition().event).into_iter().flatten();
+            return listing.board(
+                now,
+                market,
+                place,
+                ids.filter_map(|id| self.sportsbook.listings.get(id).zip(self.market(*id))),
+            );
+        }
+        let each_way = terms.filter(|_| place.is_some_and(|place| place.status() == MarketStatus::Open));
+        Board { has_quotes: true, each_way, withheld: None }
+    }
+
+    /// Why the market's offer takes fewer bets than it names, if it does.
+    pub fn withheld(&self, now: Stamp, id: MarketId) -> Option<Withheld> {
+        self.board(now, self.sportsbook.listings.get(&id)?, self.unsettled_market(id).ok()?).withheld
+    }
+
+    /// The number of open markets of which that is so.
+    pub(crate) fn withheld_offers(&self, now: Stamp) -> u64 {
+        let is_open = |id| self.market(id).is_some_and(|market| market.status() == MarketStatus::Open);
+        self.sportsbook.listings.iter().filter(|(id, _)| is_open(**id) && self.withheld(now, **id).is_some()).count()
+            as u64
+    }
+
+    /// Whether a waiting ticket is past the reservation that comes before its bet delay.
+    pub(crate) fn is_in_delay(&self, id: TicketId) -> bool {
+        let booking = self.sportsbook.tickets.live.get(&id).and_then(|live| live.booking.as_ref());
+        booking.is_none_or(|booking| booking.stage != Stage::Reserving)
     }
 
     /// `None` for an unknown market.

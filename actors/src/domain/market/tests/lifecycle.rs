@@ -118,7 +118,9 @@ fn a_market_survives_its_snapshot() {
     harness.out.clear();
     assert!(!harness.market.settlement_step(1, &mut harness.out));
     let bytes = postcard::to_stdvec(&harness.market).unwrap();
-    assert_eq!(postcard::from_bytes::<Market>(&bytes).unwrap(), harness.market);
+    let mut copy: Market = postcard::from_bytes(&bytes).unwrap();
+    copy.restore_supplement(harness.market.saved_supplement().clone());
+    assert_eq!(copy, harness.market);
 }
 
 #[test]

@@ -39,6 +39,20 @@ fn the_reserve_matches_the_worked_examples() {
 }
 
 #[test]
+fn the_bound_by_scale_matches_the_worked_examples() {
+    for (back, lay, reserve) in
+        [((1000, 500), (2500, 200), 50), ((1000, 300), (1200, 250), 24), ((1000, 200), (1000, 300), 1000)]
+    {
+        let mut harness = Harness::new(definition(3));
+        harness.market.supplement_new(false);
+        harness.market.set_non_runners(NonRunners::Covered);
+        harness.fill(U, V, A, back.1, back.0);
+        harness.fill(V, U, A, lay.1, lay.0);
+        assert_eq!(harness.cash(U), -reserve, "{back:?}, {lay:?}");
+    }
+}
+
+#[test]
 fn a_market_without_non_runners_refuses_a_removal_and_can_be_voided() {
     let mut harness = with_policy(NonRunners::None, definition(3));
     harness.fill(U, V, A, 300, 1000);
@@ -64,16 +78,25 @@ fn a_forecast_asks_for_what_the_orders_will_need() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 1_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_removal_raises_a_reserve_and_it_covers_the_exposure(
+    fn no_fill_cancel_or_removal_raises_a_reserve_and_it_covers_the_exposure(
         steps in prop::collection::vec((0..20_u8, 1..4_u64, 11..16_u64, 101..700_u32, 100..900_i64, 0..100_000_u32), 1..80),
-        winners in 1..4_u16,
+        winners in prop::sample::select(&[1, 1, 1, 1, 2, 3_u16][..]),
+        is_new in prop::bool::weighted(0.8),
+        // Bets on few runners hedge each other, and low prices meet the floor of 1.01.
+        (spread, squeeze) in (1..6_u64, prop::sample::select(&[1, 1, 10, 100_u32][..])),
     ) {
         let mut harness = with_policy(NonRunners::Covered, MarketDefinition { winners, ..definition(5) });
+        if is_new {
+            harness.market.supplement_new(false);
+        }
         for (kind, account, runner, price, size, factor) in steps {
-            let (account, runner) = (AccountId(account), RunnerId(runner));
+            let (account, runner) = (AccountId(account), RunnerId(if kind == 0 { runner } else { 11 + runner % spread }));
+            let price = 101 + (price - 101) / squeeze;
+            let margins = |harness: &Harness| [1, 2, 3].map(|account| harness.market.margin(AccountId(account)));
+            let before = margins(&harness);
             let price = (price..).find(|price| Tick::of_price(*price).is_some()).unwrap();
             let latest = harness.market.orders_of(account).pop().map(|order| order.order);
             match (kind, latest) {
@@ -92,9 +115,15 @@ proptest! {
                 _ if kind % 2 == 0 => _ = harness.place(account, runner, Side::Back, price, size),
                 _ => _ = harness.place(account, runner, Side::Lay, price, size),
             }
+            // Only its own new order can raise an account's reserve: no fill, cancel or removal does.
+            let has_placed = |other| other == account.0 && kind != 0 && (kind != 2 || latest.is_none());
+            for ((other, before), after) in (1..).zip(before).zip(margins(&harness)) {
+                prop_assert!(after <= before || has_placed(other));
+            }
             // A market is uncovered when it is deserialised.
             let mut copy: Market = postcard::from_bytes(&postcard::to_stdvec(&harness.market).unwrap()).unwrap();
             prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
+            copy.restore_supplement(harness.market.saved_supplement().clone());
             copy.set_non_runners(NonRunners::Covered);
             prop_assert_eq!(&copy, &harness.market);
         }

@@ -16,7 +16,7 @@ use crate::domain::{
     },
     retries::references::Key,
     sportsbook::{BookCommand, HouseTerms, OddsSource},
-    types::{AccountId, MarketId, MarketResult, Minor, Reference},
+    types::{AccountId, MarketId, MarketResult, Minor, Reference, RunnerId},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,13 +62,16 @@ impl Deed {
                 wallet("set_discount", account, None, reference).with(format!("{discount_bp} basis points"))
             }
             Command::CreateMarket { definition, reference }
-            | Command::CreateMarketWith { definition, reference, .. } => {
+            | Command::CreateMarketWith { definition, reference, .. }
+            | Command::CreateFirmMarket { definition, reference, .. } => {
                 Self::new("create_market").under(reference).with(format!("event {}", definition.event))
             }
             Command::PutEvent { event, reference } => {
                 Self::new("put_event").under(reference).with(format!("event {}", event.event))
             }
             Command::UpdateMarket { market, reference, .. } => on("update_market", market).under(reference),
+            Command::SetDelayRules { market, rules } => on("set_delay_rules", market)
+                .with(format!("firm: {}, fill-or-kill in play: {}", rules.firm, rules.fill_or_kill)),
             Command::Open { market } => on("open", market),
             Command::Suspend { market } => on("suspend", market),
             Command::TurnInPlay { market, bet_delay_s } => {
@@ -257,7 +260,14 @@ impl Deed {
 }
 
 fn describe(result: &MarketResult) -> String {
-    let MarketResult::Fractions(fractions) = result else { return "void".into() };
+    let fractions = match result {
+        MarketResult::Void => return "void".into(),
+        MarketResult::Fractions(fractions) => fractions,
+        MarketResult::FinishingOrder(order) => {
+            let position = |tied: &Vec<RunnerId>| tied.iter().map(RunnerId::to_string).collect::<Vec<_>>().join("=");
+            return format!("order: {}", order.iter().map(position).collect::<Vec<_>>().join(", "));
+        }
+    };
     let winners = fractions.iter().filter(|(_, share)| share.numerator > 0).map(|(runner, share)| {
         if share.numerator == share.denominator {
             runner.to_string()

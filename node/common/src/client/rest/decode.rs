@@ -200,6 +200,10 @@ pub fn cash_out_quote(bytes: &[u8]) -> Result<Response, ClientError> {
     Ok(Response::CashOutQuote(read::<cash_out::CashOutQuote>(bytes)?.into()))
 }
 
+pub fn delay_rules(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::DelayRules(read::<markets::MarketDelayRules>(bytes)?.into()))
+}
+
 pub fn starting_prices(bytes: &[u8]) -> Result<Response, ClientError> {
     Ok(Response::StartingPrices(read::<StartingPrices>(bytes)?.into()))
 }

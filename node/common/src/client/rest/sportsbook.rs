@@ -12,7 +12,7 @@ use stakehold_actors::{
 use super::{ClientError, Outgoing, Url, failure, get, post, read, send};
 use crate::protocol::json::{
     ErrorBody, all,
-    sportsbook::{AllOdds, MarketOffer, Odds, Offer, SetOdds, Sportsbook, SportsbookTerms},
+    sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, Sportsbook, SportsbookTerms},
     tickets::{PlaceTicket, Ticket, Tickets},
 };
 
@@ -39,6 +39,9 @@ pub(super) fn outgoing(request: BookRequest) -> Outgoing {
                 None => Outgoing { method: Method::DELETE, ..get(path, offer) },
             }
         }
+        BookRequest::Withheld { market } => get(format!("/v1/markets/{market}/offer/withheld"), |bytes| {
+            Ok(BookResponse::Withheld(read::<OfferWithheld>(bytes)?.withheld.map(|reason| reason.code)).into())
+        }),
         BookRequest::House => get("/v1/sportsbook".into(), house),
         BookRequest::SetTerms(terms) => {
             send(Method::PUT, "/v1/sportsbook".into(), &SportsbookTerms::from(terms), house)

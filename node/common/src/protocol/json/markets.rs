@@ -7,6 +7,7 @@ use stakehold_actors::{
     api::{MarketSummary as ApiSummary, MarketView, RunnerView},
     domain::{
         catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
+        delay::DelayRules,
         options::NonRunners,
         starting_price::Reconciliation,
         types::{
@@ -100,6 +101,8 @@ impl From<MarketResult> for ResultView {
         match result {
             MarketResult::Void => Self { void: true, fractions: Vec::new() },
             MarketResult::Fractions(fractions) => Self { void: false, fractions: fractions_out(fractions) },
+            // Only requests have one.
+            MarketResult::FinishingOrder(_) => Self { void: false, fractions: Vec::new() },
         }
     }
 }
@@ -110,7 +113,7 @@ impl From<ResultView> for MarketResult {
     }
 }
 
-/// A result: exactly one of `winners`, `fractions` and `void: true`.
+/// A result: exactly one of `winners`, `fractions`, `order` and `void: true`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Settle {
@@ -121,6 +124,11 @@ pub struct Settle {
     /// The win fraction of every runner that has not been removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fractions: Option<Vec<RunnerFraction>>,
+    /// The runners by finishing position, with those in a dead heat together: `[[3], [1, 4], [2]]`. Others are
+    /// unplaced. End with `[]` if no other runner finished. Standard each-way terms need this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<Vec<u64>>>)]
+    pub order: Option<Vec<Vec<RunnerId>>>,
     #[serde(default)]
     pub void: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -142,11 +150,12 @@ impl Settle {
     /// # Errors
     /// A message unless exactly one kind of result is given.
     pub fn named(self) -> Result<(Named, Option<Reference>), &'static str> {
-        let named = match (self.winners, self.fractions, self.void) {
-            (Some(winners), None, false) => Named::Winners(winners),
-            (None, Some(fractions), false) => Named::Result(fractions_in(fractions)),
-            (None, None, true) => Named::Result(MarketResult::Void),
-            _ => return Err("Give exactly one of `winners`, `fractions` and `void`: true."),
+        let named = match (self.winners, self.fractions, self.order, self.void) {
+            (Some(winners), None, None, false) => Named::Winners(winners),
+            (None, Some(fractions), None, false) => Named::Result(fractions_in(fractions)),
+            (None, None, Some(order), false) => Named::Result(MarketResult::FinishingOrder(order)),
+            (None, None, None, true) => Named::Result(MarketResult::Void),
+            _ => return Err("Give exactly one of `winners`, `fractions`, `order` and `void`: true."),
         };
         Ok((named, self.reference))
     }
@@ -156,6 +165,7 @@ impl Settle {
         match result {
             MarketResult::Void => Self { void: true, ..base },
             MarketResult::Fractions(fractions) => Self { fractions: Some(fractions_out(fractions)), ..base },
+            MarketResult::FinishingOrder(order) => Self { order: Some(order), ..base },
         }
     }
 }
@@ -175,6 +185,17 @@ pub fn outright(market: &MarketView, winners: &[RunnerId]) -> Result<MarketResul
         (runner.runner, WinFraction { numerator, denominator: 1 })
     };
     Ok(MarketResult::Fractions(live.map(fraction).collect()))
+}
+
+mirror! {
+    /// A market's rules for its bet delay.
+    #[serde(deny_unknown_fields)]
+    MarketDelayRules = DelayRules {
+        /// A bet takes its money before the delay, and cannot be undone during it. This cannot change in play.
+        firm: bool,
+        /// Whether fill-or-kill orders and cash-outs are taken in play.
+        fill_or_kill: bool,
+    }
 }
 
 /// A body with only an optional reference.
@@ -291,15 +312,15 @@ impl From<MarketView> for Market {
             Some(MarketResult::Fractions(shares)) => {
                 shares.iter().filter(|(_, share)| share.numerator > 0).map(|(runner, _)| *runner).collect()
             }
-            Some(MarketResult::Void) | None => BTreeSet::new(),
+            Some(MarketResult::Void | MarketResult::FinishingOrder(_)) | None => BTreeSet::new(),
         };
         let with_status = |runner: RunnerView| {
             let status = match view.result {
                 _ if runner.removed.is_some() => RunnerStatus::Removed,
                 None => RunnerStatus::Active,
                 Some(MarketResult::Void) => RunnerStatus::Void,
-                Some(MarketResult::Fractions(_)) if winners.contains(&runner.runner) => RunnerStatus::Winner,
-                Some(MarketResult::Fractions(_)) => RunnerStatus::Loser,
+                Some(_) if winners.contains(&runner.runner) => RunnerStatus::Winner,
+                Some(_) => RunnerStatus::Loser,
             };
             Runner { status: Some(status), ..runner.into() }
         };

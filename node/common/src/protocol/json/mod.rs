@@ -253,6 +253,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Batch(Err(refused)) => bytes(&Problem::from(refused).body_at(refused.index, "")),
         R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
+        R::DelayRules(rules) => bytes(&markets::MarketDelayRules::from(rules)),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
         R::Protection(view) => bytes(&protection::Protection::from(view)),
         R::CashedOut(done) => bytes(&cash_out::CashedOut::from(done)),

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::sportsbook::BookResponse,
     domain::{
-        sportsbook::{self, Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, OfferView},
+        sportsbook::{
+            self, Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, OfferView, Withheld,
+        },
         types::{MarketId, MarketStatus, Minor, Reference, RunnerId},
     },
 };
@@ -54,11 +56,11 @@ pub struct Sportsbook {
 mirror! {
     #[serde(deny_unknown_fields)]
     EachWayTerms = EachWay {
-        /// The market of the same event that decides the place part.
+        /// The market of the same event that decides the place part. Under standard terms, the market itself.
         #[schema(value_type = u64)]
         place_market: MarketId,
-        /// The place part pays the winnings divided by this.
-        #[schema(minimum = 4, maximum = 5)]
+        /// The place part pays the winnings divided by this. An offer names 4 or 5; standard terms give 1 for win only.
+        #[schema(minimum = 1, maximum = 5)]
         divisor: u8,
     }
 }
@@ -77,21 +79,59 @@ pub struct RunnerPrice {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Offer {
-    /// The most risk on one runner from tickets with one leg.
+    /// The most risk on one runner from lines with one leg.
     #[schema(value_type = i64, minimum = 0)]
     pub singles_limit: Minor,
-    /// The same for all other tickets. Each leg is charged its ticket's whole risk.
+    /// The same for all other lines. Each leg is charged the whole risk of its ticket's.
     #[schema(value_type = i64, minimum = 0)]
     pub multiples_limit: Minor,
     /// Derives the prices from the exchange's book. Without it they come from a feed.
     #[serde(default)]
     pub derived: Option<DerivedOdds>,
-    /// A ticket may not have two legs with a common key. If empty, the one key is `event-ID`.
+    /// A ticket may not have two legs with a common key. The market also has the key `event-ID`, unless one of these
+    /// begins with `event-ID-`.
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 8)]
     pub related: Vec<Reference>,
+    /// Fixed each-way terms.
     #[serde(default)]
     pub each_way: Option<EachWayTerms>,
+    /// Each-way terms that follow the runners at the off. Excludes `each_way`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standard_each_way: Option<RaceKind>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum RaceKind {
+    NonHandicap,
+    Handicap,
+}
+
+impl RaceKind {
+    fn terms(self) -> EachWay {
+        if self == Self::Handicap { EachWay::HANDICAP } else { EachWay::STANDARD }
+    }
+}
+
+/// Why the house takes fewer bets than an offer names.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct WithheldReason {
+    #[schema(value_type = String, example = "SURE_PROFIT")]
+    pub code: Withheld,
+    pub message: String,
+}
+
+impl From<Withheld> for WithheldReason {
+    fn from(code: Withheld) -> Self {
+        Self { code, message: code.to_string() }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct OfferWithheld {
+    /// `null` if nothing is withheld.
+    pub withheld: Option<WithheldReason>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -106,7 +146,7 @@ pub struct DerivedOdds {
     /// The most ticks between the two sides at that depth.
     #[schema(minimum = 1, maximum = 350)]
     pub max_spread: u16,
-    /// Each runner's highest price. A runner without one is not offered.
+    /// Each runner's highest price. A runner without one is not offered. They end with the market's epoch.
     pub ceilings: Vec<RunnerPrice>,
 }
 
@@ -117,6 +157,8 @@ pub struct MarketOffer {
     pub offer: Option<Offer>,
     /// The runners with any risk. A result ends all risk.
     pub risks: Vec<RunnerRisk>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub withheld: Option<WithheldReason>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -157,6 +199,9 @@ pub struct Odds {
     pub runners: Vec<RunnerQuote>,
     #[schema(value_type = Vec<u64>)]
     pub removed: Vec<RunnerId>,
+    /// Only in the answer to a feed, if it leaves a runner without a price.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub withheld: Option<WithheldReason>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -182,6 +227,7 @@ pub(super) fn encode(response: BookResponse) -> Vec<u8> {
         BookResponse::Tickets(page) => bytes(&tickets::Tickets { tickets: all(page.items), next: page.next }),
         BookResponse::Odds(odds) => bytes(&Odds::from(odds)),
         BookResponse::Offer(view) => bytes(&MarketOffer::from(view)),
+        BookResponse::Withheld(reason) => bytes(&OfferWithheld { withheld: reason.map(Into::into) }),
         BookResponse::House(terms, totals) => bytes(&Sportsbook { terms: terms.into(), totals: totals.into() }),
         BookResponse::AllOdds(page) => bytes(&AllOdds { markets: all(page.items), next: page.next }),
     }
@@ -209,16 +255,25 @@ impl From<sportsbook::Offer> for Offer {
                 Some(DerivedOdds { depth, margin_bp, max_spread, ceilings: all(ceilings) })
             }
         };
-        Self { singles_limit, multiples_limit, derived, related, each_way: each_way.map(Into::into) }
+        let standard_each_way =
+            [RaceKind::NonHandicap, RaceKind::Handicap].into_iter().find(|kind| each_way == Some(kind.terms()));
+        let each_way = each_way.filter(|_| standard_each_way.is_none()).map(Into::into);
+        Self { singles_limit, multiples_limit, derived, related, each_way, standard_each_way }
     }
 }
 
 impl From<Offer> for sportsbook::Offer {
-    fn from(Offer { singles_limit, multiples_limit, derived, related, each_way }: Offer) -> Self {
+    fn from(Offer { singles_limit, multiples_limit, derived, related, each_way, standard_each_way }: Offer) -> Self {
         let source = derived.map_or(OddsSource::Feed, |DerivedOdds { depth, margin_bp, max_spread, ceilings }| {
             OddsSource::Derived(Derivation { depth, margin_bp, max_spread, ceilings: all(ceilings) })
         });
-        Self { source, singles_limit, multiples_limit, related, each_way: each_way.map(Into::into) }
+        Self {
+            source,
+            singles_limit,
+            multiples_limit,
+            related,
+            each_way: each_way.map(Into::into).or(standard_each_way.map(RaceKind::terms)),
+        }
     }
 }
 
@@ -229,12 +284,12 @@ impl From<OfferView> for MarketOffer {
             singles: risk.singles.0,
             multiples: risk.multiples.0,
         };
-        Self { market, offer: offer.map(Into::into), risks: risks.into_iter().map(risk).collect() }
+        Self { market, offer: offer.map(Into::into), risks: risks.into_iter().map(risk).collect(), withheld: None }
     }
 }
 
 impl From<MarketOffer> for OfferView {
-    fn from(MarketOffer { market, offer, risks }: MarketOffer) -> Self {
+    fn from(MarketOffer { market, offer, risks, .. }: MarketOffer) -> Self {
         let risk = |RunnerRisk { runner, singles, multiples }| {
             (RunnerId(runner), sportsbook::RunnerRisk { singles: Minor(singles), multiples: Minor(multiples) })
         };
@@ -257,12 +312,22 @@ impl From<SetOdds> for FeedOdds {
 impl From<OddsView> for Odds {
     fn from(OddsView { market, status, epoch, sequence, bet_delay_ms, each_way, quotes, removed }: OddsView) -> Self {
         let runners = quotes.into_iter().map(|(runner, price)| RunnerQuote { runner, price }).collect();
-        Self { market, status, epoch, sequence, bet_delay_ms, each_way: each_way.map(Into::into), runners, removed }
+        Self {
+            market,
+            status,
+            epoch,
+            sequence,
+            bet_delay_ms,
+            each_way: each_way.map(Into::into),
+            runners,
+            removed,
+            withheld: None,
+        }
     }
 }
 
 impl From<Odds> for OddsView {
-    fn from(Odds { market, status, epoch, sequence, bet_delay_ms, each_way, runners, removed }: Odds) -> Self {
+    fn from(Odds { market, status, epoch, sequence, bet_delay_ms, each_way, runners, removed, .. }: Odds) -> Self {
         let quotes = runners.into_iter().map(|RunnerQuote { runner, price }| (runner, price)).collect();
         Self { market, status, epoch, sequence, bet_delay_ms, each_way: each_way.map(Into::into), quotes, removed }
     }

@@ -6,7 +6,7 @@ use stakehold_actors::{
         paging::Paged,
         sportsbook::{
             Derivation, EachWay, HouseTerms, HouseTotals, Leg, LegResult, OddsSource, OddsView, Offer, OfferView,
-            RunnerRisk, Ticket, TicketId, TicketStatus,
+            RunnerRisk, Ticket, TicketId, TicketStatus, Withheld,
         },
         types::{AccountId, MarketId, MarketStatus, Minor, Reference, RunnerId, WinFraction},
     },
@@ -30,6 +30,7 @@ pub fn answer(request: BookRequest) -> BookResponse {
             let risks = vec![(RunnerId(1), RunnerRisk { singles: Minor(400), multiples: Minor(500) })];
             BookResponse::Offer(OfferView { market, offer: Some(offer()), risks })
         }
+        BookRequest::Withheld { .. } => BookResponse::Withheld(Some(Withheld::SureProfit)),
         BookRequest::House | BookRequest::SetTerms(_) => BookResponse::House(HouseTerms::default(), TOTALS),
     }
 }

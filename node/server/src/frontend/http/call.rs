@@ -2,7 +2,10 @@
 
 use hyper::StatusCode;
 use stakehold_actors::{
-    api::{self, ApiError, sportsbook::BookResponse},
+    api::{
+        self, ApiError,
+        sportsbook::{BookRequest, BookResponse},
+    },
     domain::{
         admin::ApprovalId,
         types::{MarketId, Reference, Refusal},
@@ -12,7 +15,14 @@ use stakehold_actors::{
 use super::{reply::Reply, routes::Answer};
 use crate::{
     frontend::service::{CallError, RequestContext},
-    protocol::{diagnosis, json, problem::Problem},
+    protocol::{
+        diagnosis,
+        json::{
+            self,
+            sportsbook::{MarketOffer, Odds, WithheldReason},
+        },
+        problem::Problem,
+    },
 };
 
 /// Makes the call. With `single`, a refusal of its one order becomes an HTTP error instead of a report.
@@ -31,6 +41,8 @@ pub(super) async fn reply(
         rejected => rejected.into(),
     };
     let operation = diagnosis::operated_market(&request).map(|_| Box::new(request.clone()));
+    let is_feed =
+        matches!(&request, api::Request::Sportsbook(request) if matches!(**request, BookRequest::SetOdds { .. }));
     let (mut response, mut details) = match (context.call(request).await, operation) {
         (Err(CallError::Api(ApiError::Refused(refusal))), Some(operation)) => {
             let problem = Box::pin(diagnose(context, &operation, refusal)).await;
@@ -54,7 +66,29 @@ pub(super) async fn reply(
     if single && let Some(refusal) = refusal_of_one(&response) {
         return Err(Problem::refused(refusal).with_price(price).with_reference(reference));
     }
+    if let api::Response::Sportsbook(response) = &response {
+        match &**response {
+            BookResponse::Offer(view) if view.offer.is_some() => {
+                let withheld = Box::pin(withheld(context, view.market)).await;
+                return Ok(Reply::json(status, &MarketOffer { withheld, ..view.clone().into() }));
+            }
+            BookResponse::Odds(view) if is_feed && view.quotes.iter().any(|(_, price)| price.is_none()) => {
+                let withheld = Box::pin(withheld(context, view.market)).await;
+                return Ok(Reply::json(status, &Odds { withheld, ..view.clone().into() }));
+            }
+            _ => {}
+        }
+    }
     Ok(Reply::encoded(status, json::encode_detailed(response, details)))
+}
+
+/// The call that this explains has succeeded, so a failure here is not reported.
+async fn withheld(context: &mut RequestContext<'_>, market: MarketId) -> Option<WithheldReason> {
+    let (api::Response::Sportsbook(response), _) = context.call(BookRequest::Withheld { market }.into()).await.ok()?
+    else {
+        return None;
+    };
+    if let BookResponse::Withheld(reason) = *response { reason.map(Into::into) } else { None }
 }
 
 /// A [`Problem`] has no field for the approval, so that error gets a reply of its own.

@@ -36,6 +36,7 @@ const CURSOR: &[Code] =
 
 /// What can refuse both a new order and a replacement.
 const EXECUTION: &[Refusal] = &[
+    CashOutPending,
     UnknownAccount,
     UnknownMarket,
     MarketNotOpen,
@@ -59,7 +60,8 @@ const EXECUTION: &[Refusal] = &[
     LossLimit,
     Excluded,
 ];
-const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
+const NEW_ORDER: &[Refusal] =
+    &[FillOrKillNotAllowed, InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
 const HEDGING: &[Refusal] = &[
     NothingToCashOut,
     NotFilled,
@@ -119,7 +121,7 @@ type Row = (&'static str, &'static [&'static [Refusal]], &'static [Code]);
 const ROWS: &[Row] = &[
     ("place", &[EXECUTION, NEW_ORDER, PERSISTENCE, &[NotFilled]], &[DISK_FULL]),
     ("place_batch", &[EXECUTION, NEW_ORDER, PERSISTENCE], &[DISK_FULL]),
-    ("cash_out", &[EXECUTION, HEDGING, &[ValueTooLow]], &[DISK_FULL]),
+    ("cash_out", &[EXECUTION, HEDGING, &[ValueTooLow, FillOrKillNotAllowed]], &[DISK_FULL]),
     ("cash_out_quote", &[QUOTING, HEDGING], &[]),
     ("replace_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[DISK_FULL]),
     ("amend_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[]),
@@ -135,12 +137,18 @@ const ROWS: &[Row] = &[
     ("market", &[MARKET], &[]),
     ("markets", &[], &[]),
     ("create_market", &[&[InvalidDefinition, ReferenceReused]], &[]),
-    ("open", &[MARKET, &[MarketClosed, Reconciling, ApprovalPending]], &[]),
+    ("open", &[MARKET, &[MarketClosed, Reconciling, WrongState, ApprovalPending]], &[]),
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
     ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed, ApprovalPending]], &[]),
+    ("delay_rules", &[MARKET], &[]),
+    ("set_delay_rules", &[MARKET, &[MarketClosed, WrongState]], &[]),
     ("reconcile", &[MARKET, &[MarketNotOpen, MarketClosed, StartingPriceNotAvailable]], &[]),
-    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[HELD, APPROVAL]),
-    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[HELD, APPROVAL]),
+    (
+        "settle",
+        &[SETTLEMENT, &[InvalidResult, FinishingOrderRequired, InvalidRunner, NotReconciled]],
+        &[HELD, APPROVAL],
+    ),
+    ("resettle", &[SETTLEMENT, &[InvalidResult, FinishingOrderRequired, InvalidRunner]], &[HELD, APPROVAL]),
     ("void", &[SETTLEMENT], &[HELD, APPROVAL]),
     ("finalise", &[MARKET, &[WrongState, ApprovalPending]], &[HELD]),
     ("remove_runner", &[MARKET, REMOVAL, PROPOSAL, &[MarketClosed, ReferenceReused]], &[APPROVAL]),
@@ -162,6 +170,7 @@ const ROWS: &[Row] = &[
     ("offer", &[MARKET], &[]),
     ("set_offer", &[MARKET, &[MarketClosed, InvalidRunner, InvalidPlaceMarket, TooManyApprovals]], &[APPROVAL]),
     ("end_offer", &[MARKET, &[MarketClosed]], &[]),
+    ("withheld", &[MARKET], &[]),
     ("sportsbook", &[], &[]),
     ("set_sportsbook", &[&[TooManyApprovals]], &[APPROVAL]),
     ("order", &[&[UnknownOrder]], &[]),

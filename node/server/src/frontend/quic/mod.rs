@@ -337,6 +337,7 @@ impl<'a> Session<'a> {
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
     let may_be_old = !detailed && legacy::is_in_first_release(&request);
     let mut outcome = context.call(request).await.map_err(wire_error);
+    legacy::use_released_refusals(outcome.as_mut().map(|(response, _)| response));
     if may_be_old {
         let plain = stakehold_actors::api::for_first_release(outcome.map(|(response, _)| response));
         outcome = plain.map(|response| (response, Default::default()));
@@ -370,6 +371,7 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::Depth(_)
         | Response::PriceHistory(_)
         | Response::StartingPrices(_)
+        | Response::DelayRules(_)
         | Response::Protection(_)
         | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
         Response::Sportsbook(list) if matches!(**list, BookResponse::Tickets(_) | BookResponse::AllOdds(_)) => {

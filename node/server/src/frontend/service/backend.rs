@@ -123,6 +123,11 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The number of open markets in each local cell whose offer is not quoted in full.
+    fn withheld_offers(&self) -> Vec<(CellId, u64)> {
+        Vec::new()
+    }
+
     /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
     fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
         Vec::new()

@@ -121,6 +121,8 @@ impl Efforts {
             | Request::Reconcile { .. }
             | Request::RenewHeartbeat { .. }
             | Request::StartingPrices { .. }
+            | Request::GetDelayRules { .. }
+            | Request::SetDelayRules { .. }
             | Request::GetProtection { .. }
             | Request::Protect { .. }
             | Request::Sportsbook(_)

@@ -310,6 +310,7 @@ impl Collector for Counts {
         for (name, help, counts) in [
             ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
+            ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),
             ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),
             ("withdrawal_holds", "Cases that hold an account's withdrawals", nth(1)),
             ("accounts_excluded", "Accounts with a running time-out or self-exclusion", nth(2)),

@@ -1,6 +1,6 @@
 //! `ctl markets`.
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::BoolishValueParser};
 use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
@@ -63,6 +63,18 @@ pub enum MarketsCommand {
         #[arg(long, value_name = "SECONDS")]
         bet_delay: Option<u16>,
     },
+    /// Show or change a market's rules for its bet delay.
+    DelayRules {
+        /// The market's number.
+        #[arg(value_parser = parse::market)]
+        market: MarketId,
+        /// A bet takes its money before the delay, and cannot be undone during it. This cannot change in play.
+        #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+        firm: Option<bool>,
+        /// Take fill-or-kill orders and cash-outs in play.
+        #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+        fill_or_kill: Option<bool>,
+    },
     /// Suspend a market and match its bets at the starting price. `in-play` does this too.
     Reconcile {
         /// The market's number.
@@ -71,6 +83,7 @@ pub enum MarketsCommand {
     },
     /// Settle a market with its result.
     #[command(after_help = "Examples:\n  stakehold ctl markets settle 100000001 --winner 1\n  \
+                            stakehold ctl markets settle 100000001 --order 3,1=4,2\n  \
                             stakehold ctl markets settle 100000001 --fraction 1=1/2 --fraction 2=1/2 --fraction 3=0")]
     Settle(SettleArgs),
     /// Correct a settlement that is not final.
@@ -192,9 +205,22 @@ struct ResultArgs {
     /// RUNNER=SHARE such as 3=1/2, for each runner, in a dead heat.
     #[arg(long = "fraction", value_name = "RUNNER=SHARE", value_parser = parse::fraction)]
     fractions: Vec<(RunnerId, WinFraction)>,
+    /// The finishing order, such as 3,1=4,2 with a dead heat for second. End with `none` if no other runner finished.
+    /// Standard each-way terms need this.
+    #[arg(long, value_name = "RUNNERS", value_delimiter = ',', value_parser = position)]
+    order: Vec<Position>,
     /// Void the market and refund all bets.
     #[arg(long)]
     void: bool,
+}
+
+/// The runners that share a finishing position.
+#[derive(Clone, Debug)]
+struct Position(Vec<RunnerId>);
+
+fn position(text: &str) -> Result<Position, String> {
+    let tied = text.split('=').filter(|_| !text.trim().eq_ignore_ascii_case("none"));
+    tied.map(|runner| parse::runner(runner.trim())).collect::<Result<_, _>>().map(Position)
 }
 
 impl CreateArgs {
@@ -238,6 +264,9 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Book(args) => return book::run(session, args).await,
         MarketsCommand::Open { market } => Request::OpenMarket { market },
         MarketsCommand::Suspend { market } => Request::SuspendMarket { market },
+        MarketsCommand::DelayRules { market, firm, fill_or_kill } => {
+            return delay_rules(session, market, firm, fill_or_kill).await;
+        }
         MarketsCommand::Reconcile { market } => Request::Reconcile { market },
         MarketsCommand::InPlay { market, bet_delay } => {
             let bet_delay_s = match bet_delay {
@@ -267,8 +296,27 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
     Ok(Output::detailed(market(view, &details), response, details))
 }
 
-/// Rejects a start in the past, which would suspend the market immediately. The exchange itself allows one, because
-/// recordings need it.
+async fn delay_rules(
+    session: &Session<'_>,
+    market: MarketId,
+    firm: Option<bool>,
+    fill_or_kill: Option<bool>,
+) -> Result<Output, ClientError> {
+    let call = async |request| match session.call(request).await? {
+        Response::DelayRules(rules) => Ok(rules),
+        other => Err(unexpected(&other)),
+    };
+    let mut rules = call(Request::GetDelayRules { market }).await?;
+    if firm.or(fill_or_kill).is_some() {
+        (rules.firm, rules.fill_or_kill) = (firm.unwrap_or(rules.firm), fill_or_kill.unwrap_or(rules.fill_or_kill));
+        rules = call(Request::SetDelayRules { market, rules }).await?;
+    }
+    let word = |is_on| if is_on { "on" } else { "off" }.to_owned();
+    let text = show::facts(&[("Firm delay", word(rules.firm)), ("Fill-or-kill in play", word(rules.fill_or_kill))]);
+    Ok(Output::new(text, Response::DelayRules(rules)))
+}
+
+/// Rejects a start in the past, which is usually a mistake. The exchange itself allows one, because recordings need it.
 fn check_start(start: Option<u64>) -> Result<(), ClientError> {
     match start {
         Some(start) if start <= SystemClock::default().now_ms() => Err(ClientError::Setup(format!(
@@ -290,6 +338,9 @@ async fn result(session: &Session<'_>, market: MarketId, args: ResultArgs) -> Re
     if args.void {
         return Ok(MarketResult::Void);
     }
+    if !args.order.is_empty() {
+        return Ok(MarketResult::FinishingOrder(args.order.into_iter().map(|tied| tied.0).collect()));
+    }
     if !args.fractions.is_empty() {
         return Ok(MarketResult::Fractions(args.fractions));
     }
@@ -309,7 +360,7 @@ fn market(view: &MarketView, details: &Details) -> String {
     let settled = match (&view.result, view.finalised) {
         (None, _) => "no".to_owned(),
         (Some(MarketResult::Void), last) => format!("void, version {}{}", view.settlement, final_suffix(last)),
-        (Some(MarketResult::Fractions(_)), last) => format!("version {}{}", view.settlement, final_suffix(last)),
+        (Some(_), last) => format!("version {}{}", view.settlement, final_suffix(last)),
     };
     let commission = u64::from(definition.commission_bp);
     let mut facts = vec![

@@ -9,7 +9,10 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        sportsbook::{Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView},
+        sportsbook::{
+            Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView,
+            standard_terms,
+        },
         types::{MarketId, Minor, Reference, RunnerId},
     },
 };
@@ -37,7 +40,7 @@ pub enum SportsbookCommand {
                             exchange's book.\n\nExamples:\n  \
                             stakehold ctl sportsbook offer 100001024 --singles-limit 5000 --multiples-limit 20000\n  \
                             stakehold ctl sportsbook offer 100001024 --singles-limit 5000 --multiples-limit 20000 \
-                            --depth 50 --margin 5 --ceiling 1=4.00 --ceiling 2=3.00")]
+                            --depth 50 --margin 5 --ceiling 1=2.75 --ceiling 2=1.50")]
     Offer(OfferArgs),
     /// Set a market's fixed odds. They end with the market's epoch, such as at a suspension.
     Feed {
@@ -66,16 +69,23 @@ pub struct OfferArgs {
     /// The market's number.
     #[arg(value_parser = parse::market)]
     market: MarketId,
-    /// The most risk on one runner from tickets with one leg.
+    /// The most risk on one runner from lines with one leg.
     #[arg(long, value_parser = parse::amount, requires = "multiples_limit")]
     singles_limit: Option<Minor>,
-    /// The same for all other tickets.
+    /// The same for all other lines.
     #[arg(long, value_parser = parse::amount, requires = "singles_limit")]
     multiples_limit: Option<Minor>,
-    /// A key that two legs of a ticket may not share. Repeatable. Defaults to event-ID.
+    /// A key that two legs of a ticket may not share. Repeatable. The market also has the key event-ID, unless one
+    /// begins with event-ID-, as for each race of a meeting.
     #[arg(long, value_parser = parse::reference, value_name = "KEY", requires = "singles_limit")]
     related: Vec<Reference>,
-    /// Offer each-way, with this market for the place part.
+    /// Offer each-way on standard terms, which follow the runners at the off. Settle the market with --order.
+    #[arg(long, requires = "singles_limit", conflicts_with = "place_market")]
+    each_way: bool,
+    /// The race is a handicap, which has better standard terms from 12 runners on.
+    #[arg(long, requires = "each_way")]
+    handicap: bool,
+    /// Offer each-way on fixed terms, with this market for the place part.
     #[arg(long, value_parser = parse::market, value_name = "MARKET", requires_all = ["singles_limit", "divisor"])]
     place_market: Option<MarketId>,
     /// The place part pays the winnings divided by this: 4 or 5.
@@ -90,7 +100,8 @@ pub struct OfferArgs {
     /// The most ticks between the two sides of the book.
     #[arg(long, default_value_t = 10, requires = "depth")]
     max_spread: u16,
-    /// A runner's highest derived price, as RUNNER=PRICE. Repeatable. A runner without one is not offered.
+    /// A runner's highest derived price, as RUNNER=PRICE. Repeatable. A runner without one is not offered. Ceilings
+    /// end with the market's epoch.
     #[arg(long, value_parser = runner_price, requires = "depth")]
     ceiling: Vec<(RunnerId, u32)>,
     /// Stop taking tickets in the market. Accepted tickets stand.
@@ -131,7 +142,19 @@ pub async fn run(session: &Session<'_>, command: SportsbookCommand) -> Result<Ou
             BookRequest::AllOdds { after: page.after.map(MarketId), limit: page.limit() }
         }
     };
-    call(session, request).await.map(output)
+    let traded = match request {
+        BookRequest::Offer { market } | BookRequest::SetOffer { market, .. } | BookRequest::SetOdds { market, .. } => {
+            Some(market)
+        }
+        _ => None,
+    };
+    let mut output = output(call(session, request).await?);
+    if let Some(market) = traded
+        && let Ok(BookResponse::Withheld(Some(reason))) = call(session, BookRequest::Withheld { market }).await
+    {
+        output.text += &format!("\n\n{reason}");
+    }
+    Ok(output)
 }
 
 fn offer_request(args: OfferArgs) -> BookRequest {
@@ -143,6 +166,8 @@ fn offer_request(args: OfferArgs) -> BookRequest {
         OddsSource::Derived(Derivation { depth, margin_bp, max_spread, ceilings })
     });
     let each_way = args.place_market.zip(args.divisor).map(|(place_market, divisor)| EachWay { place_market, divisor });
+    let each_way =
+        each_way.or(args.each_way.then_some(if args.handicap { EachWay::HANDICAP } else { EachWay::STANDARD }));
     BookRequest::SetOffer { market, offer: Some(Offer { source, singles_limit, multiples_limit, related, each_way }) }
 }
 
@@ -164,6 +189,7 @@ pub fn output(response: BookResponse) -> Output {
         BookResponse::Odds(odds) => describe_odds(std::slice::from_ref(odds), None),
         BookResponse::AllOdds(page) => describe_odds(&page.items, page.next),
         BookResponse::Offer(view) => describe_offer(view),
+        BookResponse::Withheld(reason) => show::maybe(reason.map(|reason| reason.to_string())),
         BookResponse::House(terms, totals) => describe_house(terms, totals),
     };
     Output { failed: matches!(response, BookResponse::Refused(_)), ..Output::new(text, response.into()) }
@@ -174,15 +200,27 @@ fn describe_odds(markets: &[OddsView], next: Option<MarketId>) -> String {
     for odds in markets {
         for (runner, price) in &odds.quotes {
             let price = show::maybe(price.map(|price| show::price(price.into())));
-            let each_way = show::maybe(odds.each_way.map(describe_each_way));
+            let each_way = show::maybe(odds.each_way.map(|terms| current_each_way(odds, terms)));
             table.add_row([odds.market.to_string(), show::word(odds.status), runner.to_string(), price, each_way]);
         }
     }
     show::page(&table, "odds", "--after", next)
 }
 
-fn describe_each_way(EachWay { place_market, divisor }: EachWay) -> String {
-    format!("1/{divisor} in market {place_market}")
+fn current_each_way(odds: &OddsView, terms: EachWay) -> String {
+    match standard_terms(odds.quotes.len(), terms.divisor == EachWay::HANDICAP.divisor) {
+        _ if terms.place_market != odds.market => describe_each_way(terms),
+        (1, _) => "win only".into(),
+        (places, divisor) => format!("1/{divisor}, {places} places"),
+    }
+}
+
+fn describe_each_way(terms: EachWay) -> String {
+    match terms {
+        EachWay::STANDARD => "standard terms".into(),
+        EachWay::HANDICAP => "standard terms of a handicap".into(),
+        EachWay { place_market, divisor } => format!("1/{divisor} in market {place_market}"),
+    }
 }
 
 fn describe_offer(view: &OfferView) -> String {
@@ -202,7 +240,7 @@ fn describe_offer(view: &OfferView) -> String {
             ("Odds from", Some(source)),
             ("Limit for singles", Some(offer.singles_limit.to_string())),
             ("Limit for multiples", Some(offer.multiples_limit.to_string())),
-            ("Related by", Some(if related.is_empty() { "its event".into() } else { related.join(", ") })),
+            ("Related keys", (!related.is_empty()).then(|| related.join(", "))),
             ("Each-way", offer.each_way.map(describe_each_way)),
         ]))
     });

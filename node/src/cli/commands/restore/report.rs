@@ -105,6 +105,7 @@ fn act_json(LaterAct { at, reference, act, is_confirmed, .. }: &LaterAct) -> Val
 fn result_json(result: &MarketResult) -> Value {
     match result {
         MarketResult::Void => json!({"void": true}),
+        MarketResult::FinishingOrder(order) => json!({"order": order}),
         MarketResult::Fractions(fractions) => {
             let fractions = fractions.iter().map(|(runner, fraction)| {
                 json!({"runner": runner, "numerator": fraction.numerator, "denominator": fraction.denominator})

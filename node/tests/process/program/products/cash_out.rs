@@ -141,11 +141,12 @@ async fn a_covered_market_takes_the_reserve_from_the_wallet() {
     for event in 1..=4 {
         let market = open(&cluster, event, "COVERED").await;
         let before = market.available(1).await;
-        market.hold("BACK", (1_000, 1_000), &[(5_000, 200)]).await;
-        let quote = json!({"value": 4_000, "exposure": 4_000, "funds_needed": 3_000});
+        // The reserve allows for the rounding of reduced prices, which is much on so large a hedge.
+        market.hold("BACK", (100, 40_000), &[(20_000, 200)]).await;
+        let quote = json!({"value": 19_900, "exposure": 400, "funds_needed": 300});
         market.expect("cash-out?account=1", quote).await;
-        assert_eq!(market.cash_out(json!({})).await.unwrap()["exposure"], 4_000);
-        assert_eq!(market.available(1).await, before - 4_000);
+        assert_eq!(market.cash_out(json!({})).await.unwrap()["exposure"], 400);
+        assert_eq!(market.available(1).await, before - 400);
     }
 }
 

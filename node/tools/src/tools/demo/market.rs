@@ -14,7 +14,7 @@ use super::{
     fixtures::{BET_DELAY_S, Series},
     odds::Odds,
     schedule::{Step, Times},
-    tolerate,
+    sportsbook, tolerate,
 };
 use crate::{
     client::ClientError,
@@ -90,6 +90,9 @@ impl<'a> LiveMarket<'a> {
             Step::Wait | Step::Done => return Ok(step),
             Step::Trade if self.rests(&state.view) => return Ok(step),
             Step::Trade => {
+                if self.odds.winners() == 1 {
+                    tolerate(sportsbook::feed(demo, &state.view, &self.odds, times.progress(now_ms)).await);
+                }
                 let chances = self.odds.chances(&state.view, times.progress(now_ms), now_ms);
                 return self.bot.trade(&chances).await.map(|()| step);
             }

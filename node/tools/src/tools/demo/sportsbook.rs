@@ -1,5 +1,5 @@
-//! Gives the sportsbook a bankroll, and offers the demo's markets at odds derived from the bots' books. A bankroll or
-//! an offer that already exists is kept.
+//! Gives the sportsbook a bankroll, and offers the demo's markets and feeds their prices. A bankroll or an offer with a
+//! feed that already exists is kept.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        sportsbook::{Derivation, EachWay, HouseTerms, OddsSource, Offer},
-        types::{MarketId, Minor},
+        sportsbook::{EachWay, FeedOdds, HouseTerms, OddsSource, Offer},
+        types::{Minor, RunnerId},
     },
 };
 
@@ -20,11 +20,11 @@ use crate::client::{ClientError, unexpected};
 const BANKROLL: Minor = Minor(100_000_000);
 /// The most risk on a runner, from singles and again from multiples.
 const RUNNER_LIMIT: Minor = Minor(25_000_000);
-/// The ceiling of every price in a match, in hundredths.
-const MATCH_CEILING: u32 = 5_000;
-/// A race's ceilings pay this share of the fair winnings. That is below the bots' drift, so a price normally holds
-/// until the off, and a user has time to fill a slip.
-const RACE_SHARE: f64 = 0.8;
+/// In hundredths.
+const PRICE_MAX: u32 = 5_000;
+/// Prices pay this share of the fair winnings.
+const SHARE: f64 = 0.8;
+const VALID_MS: u64 = 3_600_000;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Sets the bankroll if it is 0.
@@ -50,29 +50,43 @@ pub async fn offer_event(demo: &Demo, markets: &[(MarketView, Odds)]) -> Result<
     for (view, odds) in markets.iter().filter(|(_, odds)| odds.winners() == 1) {
         let market = view.summary.market;
         if let BookResponse::Offer(known) = call(demo, BookRequest::Offer { market }).await?
-            && known.offer.is_none()
+            && known.offer.is_none_or(|offer| offer.source != OddsSource::Feed)
         {
-            let offer = offer(view, odds, place_market, demo.clock.now_ms());
+            let offer = Offer {
+                source: OddsSource::Feed,
+                singles_limit: RUNNER_LIMIT,
+                multiples_limit: RUNNER_LIMIT,
+                related: Vec::new(),
+                each_way: place_market.map(|place_market| EachWay { place_market, divisor: 4 }),
+            };
             call(demo, BookRequest::SetOffer { market, offer: Some(offer) }).await?;
         }
+        feed(demo, view, odds, 0.0).await?;
     }
     Ok(())
 }
 
-pub fn offer(market: &MarketView, odds: &Odds, place_market: Option<MarketId>, now_ms: u64) -> Offer {
-    let is_race = market.definition.market_type == "WIN";
-    let ceiling = |chance: f64| {
-        if is_race { 100 + ((1.0 / chance - 1.0) * RACE_SHARE * 10.0) as u32 * 10 } else { MATCH_CEILING }
-    };
-    let chances = odds.chances(market, 0.0, now_ms).into_iter();
-    let ceilings = chances.map(|(runner, chance)| (runner, ceiling(chance).clamp(101, MATCH_CEILING))).collect();
-    Offer {
-        source: OddsSource::Derived(Derivation { depth: Minor(500), margin_bp: 500, max_spread: 20, ceilings }),
-        singles_limit: RUNNER_LIMIT,
-        multiples_limit: RUNNER_LIMIT,
-        related: Vec::new(),
-        each_way: place_market.map(|place_market| EachWay { place_market, divisor: 4 }),
+/// Sends the prices unless they are quoted already.
+pub async fn feed(demo: &Demo, view: &MarketView, odds: &Odds, progress: f64) -> Result<(), ClientError> {
+    let (market, prices) = (view.summary.market, prices(view, odds, progress));
+    if let BookResponse::Odds(now) = call(demo, BookRequest::Odds { market }).await?
+        && !now.quotes.into_iter().eq(prices.iter().map(|&(runner, price)| (runner, Some(price))))
+    {
+        let odds = FeedOdds {
+            epoch: now.epoch,
+            sequence: now.sequence + 1,
+            prices,
+            valid_until: demo.clock.now_ms() + VALID_MS,
+        };
+        call(demo, BookRequest::SetOdds { market, odds }).await?;
     }
+    Ok(())
+}
+
+/// They ignore the bots' drift, so they hold until the off, and a user has time to fill a slip.
+pub fn prices(market: &MarketView, odds: &Odds, progress: f64) -> Vec<(RunnerId, u32)> {
+    let price = |chance: f64| ((100.0 + (1.0 / chance - 1.0) * SHARE * 100.0) as u32).clamp(101, PRICE_MAX);
+    odds.chances(market, progress, 0).into_iter().map(|(runner, chance)| (runner, price(chance))).collect()
 }
 
 async fn call(demo: &Demo, request: BookRequest) -> Result<BookResponse, ClientError> {

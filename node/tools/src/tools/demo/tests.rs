@@ -81,14 +81,17 @@ fn prices_converge_on_the_winner_and_a_removed_runner_never_wins() {
 }
 
 #[test]
-fn the_winner_of_a_race_is_placed_and_its_offer_is_valid() {
+fn the_winner_of_a_race_is_placed_and_its_book_has_a_margin() {
     for (round, series) in (0..30).flat_map(|round| SCHEDULED[..4].iter().map(move |series| (round, series))) {
         let markets = Series::Scheduled(series).fixture(round).markets;
         let [win, place] = [&markets[0], &markets[1]].map(|listing| listing.odds.result(&view(listing)));
         assert!(win.len() == 1 && place.len() == 2 && place.contains(&win[0]), "{win:?} {place:?}");
         let chances = markets[1].odds.chances(&view(&markets[1]), 0.0, 0);
         assert!((chances.iter().map(|(_, chance)| chance).sum::<f64>() - 2.0).abs() < 1e-9, "{chances:?}");
-        sportsbook::offer(&view(&markets[0]), &markets[0].odds, Some(MarketId::new(0, 2)), 0).validate().unwrap();
+        for progress in [0.0, 0.5, 0.99] {
+            let prices = sportsbook::prices(&view(&markets[0]), &markets[0].odds, progress);
+            assert!(prices.iter().map(|(_, price)| 100.0 / f64::from(*price)).sum::<f64>() > 1.0, "{prices:?}");
+        }
     }
 }
 

@@ -103,8 +103,8 @@ fn listing(naive: &Cell, real: &Real, id: MarketId) -> Result<(), Violation> {
         status: market.status,
         epoch: market.epoch,
         sequence: naive.feed(market).map_or(0, |feed| feed.sequence),
-        bet_delay_ms: u64::from(market.in_play) * u64::from(market.definition.bet_delay_s) * 1_000,
-        each_way: naive.each_way(id),
+        bet_delay_ms: market.delay_ms(),
+        each_way: naive.each_way(id, false),
         quotes: market.live.iter().map(|runner| (*runner, naive.quote(market, *runner))).collect(),
         removed: Standing::of(market).removed.into_iter().map(|(runner, _)| runner).collect(),
     };
@@ -139,21 +139,15 @@ pub fn at_rest(cells: &BTreeMap<CellId, Cell>, books: &Books) -> Result<(), Viol
             let Some(mut is) = is.filter(|is| is.status != TicketStatus::Waiting).cloned() else {
                 return Err(Violation::new("L1", format!("all is at rest, and ticket {id} is {is:?}")));
             };
-            for (leg, earlier) in is.legs.iter_mut().zip(slip.earlier.values()) {
-                returns::judge(leg, earlier, standing);
-            }
+            is.legs = slip.judged(standing).legs;
             let (due, paid) = (returns::due(&is), (is.status == TicketStatus::Settled).then_some(is.paid));
             ensure!(paid == due, "Reference", "all is at rest, and {due:?} is due for {is:?}");
-            open.extend((0..is.legs.len()).filter(|_| slip.holds_stake).map(|leg| slip.exposure(leg).1));
+            open.extend(slip.exposures().into_iter().filter(|_| slip.holds_stake).map(|(_, leg)| leg));
         }
         for ticket in &naive.book.filed {
             let mut last = ticket.clone();
-            for leg in &mut last.legs {
-                // No runner can be removed any more, so the deduction stands.
-                let deduction = leg.deduction;
-                returns::judge(leg, &[], standing);
-                leg.deduction = deduction;
-            }
+            // No runner can be removed any more, so the deductions and the terms stand.
+            last.legs.iter_mut().for_each(|leg| returns::judge(leg, standing));
             let due = returns::due(&last);
             ensure!(due == Some(ticket.paid), "Reference", "{due:?} is due for the final {ticket:?}");
         }

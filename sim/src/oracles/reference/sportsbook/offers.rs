@@ -3,14 +3,24 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    sportsbook::{Derivation, EachWay, Exposure, FeedOdds, OddsSource, Offer, Reservation, TicketId},
+    options::NonRunners,
+    sportsbook::{
+        Derivation, EachWay, Exposure, FeedOdds, LegQuestion, LegRisk, LegTerms, OddsSource, Offer, PricedLeg,
+        Reservation, RunnerRisk, TicketId,
+    },
     types::{MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
 };
 use stakehold_raft::CellId;
 
 use super::{
-    super::{cell::Cell, market::Market, rules::ticks},
+    super::{
+        cell::{Cell, SAFEGUARDS},
+        market::Market,
+        rules::ticks,
+    },
     Note, Standing,
+    board::next_epoch,
+    booking::exposures,
 };
 
 #[derive(Debug, Default)]
@@ -19,6 +29,10 @@ pub struct Listing {
     pub feed: Option<FeedOdds>,
     pub reserved: Vec<(TicketId, Exposure)>,
     subscribers: BTreeSet<CellId>,
+    /// The epoch for which the ceilings hold.
+    pub epoch: u64,
+    /// For the legs that have had standard terms: whether those were a handicap's.
+    pub standard_legs: BTreeSet<bool>,
 }
 
 impl Cell {
@@ -27,7 +41,7 @@ impl Cell {
         self.book.listings.entry(market).or_default()
     }
 
-    fn offer(&self, market: MarketId) -> Option<&Offer> {
+    pub(super) fn offer(&self, market: MarketId) -> Option<&Offer> {
         self.book.listings.get(&market)?.offer.as_ref()
     }
 
@@ -51,13 +65,16 @@ impl Cell {
             if let OddsSource::Derived(derivation) = &offer.source {
                 has_runners(market, &derivation.ceilings)?;
             }
-            if let Some(terms) = offer.each_way {
+            let may_be_standard =
+                self.format >= SAFEGUARDS && market.definition.winners == 1 && market.definition.complete;
+            if let Some(terms) = offer.each_way.filter(|terms| !may_be_standard || terms.place_market.0 != 0) {
                 let (win, place) = (&market.definition, self.markets.get(&terms.place_market).map(|m| &m.definition));
                 place.filter(|p| p.event == win.event && p.winners > win.winners).ok_or(Refusal::InvalidPlaceMarket)?;
             }
         }
+        let epoch = next_epoch(market);
         let listing = self.listing(id);
-        listing.offer = offer.cloned();
+        (listing.offer, listing.epoch) = (offer.cloned(), epoch);
         if let Some(feed) = listing.feed.as_mut().filter(|_| !offer.is_some_and(is_fed)) {
             feed.prices.clear();
         }
@@ -79,59 +96,133 @@ impl Cell {
     }
 
     pub(super) fn quote(&self, market: &Market, runner: RunnerId) -> Option<u32> {
-        match &self.offer(market.id).filter(|_| market.status == MarketStatus::Open)?.source {
+        match &self.offer(market.id).filter(|_| market.status == MarketStatus::Open && self.has_quotes(market))?.source
+        {
             OddsSource::Feed => price(&self.feed(market).filter(|feed| self.stamp < feed.valid_until)?.prices, runner),
             OddsSource::Derived(derivation) => derived(market, runner, derivation),
         }
     }
 
-    pub(super) fn each_way(&self, market: MarketId) -> Option<EachWay> {
-        let terms = self.offer(market)?.each_way?;
-        (self.markets[&terms.place_market].status == MarketStatus::Open).then_some(terms)
-    }
-
-    pub(super) fn reserve_leg(&mut self, from: CellId, reservation: Reservation) -> Result<Note, Refusal> {
-        let Reservation { ticket, exposure, terms, good_until, .. } = reservation;
-        let Exposure { market: id, runner, is_single, risk } = exposure;
-        let market = self.markets.get(&id).ok_or(Refusal::UnknownMarket)?;
+    /// The quote, if the market would take the leg on these terms.
+    fn check_leg(&self, leg: LegRisk, terms: PricedLeg, good_until: u64, is_multiple: bool) -> Result<u32, Refusal> {
+        let market = self.markets.get(&leg.market).ok_or(Refusal::UnknownMarket)?;
         match market.status {
             _ if self.stamp > good_until => return Err(Refusal::Expired),
             MarketStatus::Inactive => return Err(Refusal::MarketNotOpen),
             MarketStatus::Suspended => return Err(Refusal::MarketSuspended),
             MarketStatus::Closed => return Err(Refusal::MarketClosed),
             MarketStatus::Open if market.epoch != terms.epoch => return Err(Refusal::MarketChanged),
-            MarketStatus::Open => market.runs(runner)?,
+            MarketStatus::Open => market.runs(leg.runner)?,
         }
-        let (offer, quote) = self.offer(id).zip(self.quote(market, runner)).ok_or(Refusal::NotOffered)?;
+        let quote = self.quote(market, leg.runner).ok_or(Refusal::NotOffered)?;
         if quote < terms.price {
             return Err(Refusal::PriceChanged);
         }
         if let Some(asked) = terms.each_way
-            && (self.each_way(id) != Some(asked) || self.markets[&asked.place_market].runs(runner).is_err())
+            && (self.each_way(leg.market, is_multiple) != Some(asked)
+                || self.markets[&asked.place_market].runs(leg.runner).is_err())
         {
             return Err(Refusal::EachWayNotOffered);
         }
-        let others = self.book.listings[&id].reserved.iter().map(|(_, other)| other);
-        let others = others.filter(|other| (other.runner, other.is_single) == (runner, is_single));
-        let limit = if is_single { offer.singles_limit } else { offer.multiples_limit };
-        if others.map(|other| other.risk).sum::<Minor>() + risk > limit {
-            return Err(Refusal::LiabilityLimit);
+        Ok(quote)
+    }
+
+    /// Reserves all or nothing.
+    fn reserve(&mut self, ticket: TicketId, id: MarketId, exposures: Vec<Exposure>) -> Result<(), Refusal> {
+        let offer = self.offer(id).ok_or(Refusal::NotOffered)?;
+        for &Exposure { runner, is_single, risk, .. } in &exposures {
+            let others = self.book.listings[&id].reserved.iter().map(|(_, other)| other);
+            let others = others.filter(|other| (other.runner, other.is_single) == (runner, is_single));
+            let limit = if is_single { offer.singles_limit } else { offer.multiples_limit };
+            if others.map(|other| other.risk).sum::<Minor>() + risk > limit {
+                return Err(Refusal::LiabilityLimit);
+            }
         }
-        let mut related = offer.related.clone();
-        if related.is_empty() {
-            related.extend(Reference::new(&format!("event-{}", market.definition.event.0)));
-        }
-        let removed = Standing::of(market).removed;
-        self.listing(id).reserved.push((ticket, exposure));
-        for market in [id].into_iter().chain(terms.each_way.map(|terms| terms.place_market)) {
+        self.listing(id).reserved.extend(exposures.into_iter().map(|exposure| (ticket, exposure)));
+        Ok(())
+    }
+
+    /// Returns the market's related keys and its removed runners.
+    fn subscribe(
+        &mut self,
+        from: CellId,
+        id: MarketId,
+        each_way: Option<EachWay>,
+    ) -> (Vec<Reference>, Vec<(RunnerId, u32)>) {
+        for market in [id].into_iter().chain(each_way.map(|terms| terms.place_market)) {
             self.listing(market).subscribers.insert(from);
         }
+        let (market, mut related) = (&self.markets[&id], self.offer(id).map_or(vec![], |offer| offer.related.clone()));
+        let event = format!("event-{}", market.definition.event.0);
+        let replaces =
+            |key: &Reference| self.format < SAFEGUARDS || format!("{key}-").starts_with(&format!("{event}-"));
+        if !related.iter().any(replaces) {
+            related.extend(Reference::new(&event));
+        }
+        (related, Standing::of(market).removed)
+    }
+
+    pub(super) fn reserve_leg(&mut self, from: CellId, reservation: Reservation) -> Result<Note, Refusal> {
+        let Reservation { ticket, exposure, terms, good_until, .. } = reservation;
+        let Exposure { market, runner, is_single, .. } = exposure;
+        self.check_leg(LegRisk { market, runner, risk: RunnerRisk::default() }, terms, good_until, !is_single)?;
+        if terms.each_way.is_some_and(|terms| terms.place_market == market) {
+            return Err(Refusal::EachWayNotOffered);
+        }
+        self.reserve(ticket, market, vec![exposure])?;
+        let (related, removed) = self.subscribe(from, market, terms.each_way);
         Ok(Note::Reserved { reservation, related, removed })
     }
 
+    pub(super) fn answer(
+        &mut self,
+        from: CellId,
+        ticket: TicketId,
+        leg: u8,
+        risk: LegRisk,
+        question: LegQuestion,
+    ) -> Result<Note, Refusal> {
+        let (id, is_multiple) = (risk.market, risk.risk.multiples.0 > 0);
+        match question {
+            LegQuestion::Reserve { terms: priced, good_until } => {
+                self.check_leg(risk, priced, good_until, is_multiple)?;
+                self.reserve(ticket, id, exposures(risk).collect())?;
+                let (related, removed) = self.subscribe(from, id, priced.each_way);
+                let market = &self.markets[&id];
+                let terms = LegTerms {
+                    removals: removed.len() as u16,
+                    runners: market.live.len() as u16,
+                    may_shrink: market.non_runners != NonRunners::None,
+                    is_handicap: self.offer(id).and_then(|offer| offer.each_way) == Some(EachWay::HANDICAP),
+                    is_fed: self.offer(id).is_some_and(|offer| offer.source == OddsSource::Feed),
+                    delay_ms: market.delay_ms(),
+                    is_firm: market.is_firm(),
+                };
+                let is_standard = priced.each_way.is_some_and(|terms| terms.place_market == id);
+                self.listing(id).standard_legs.extend(is_standard.then_some(terms.is_handicap));
+                Ok(Note::Booked { ticket, leg, risk, related, terms, removed })
+            }
+            LegQuestion::Quote { terms, delay_ms } => {
+                let quote = self.check_leg(risk, PricedLeg { price: 0, ..terms }, u64::MAX, is_multiple)?;
+                if self.markets[&id].delay_ms() > delay_ms {
+                    Err(Refusal::MarketChanged)
+                } else {
+                    Ok(Note::Quoted(ticket, leg, quote))
+                }
+            }
+            LegQuestion::Raise => {
+                self.unsettled(id)?;
+                self.reserve(ticket, id, exposures(risk).collect()).map(|()| Note::Raised(ticket, leg, risk))
+            }
+        }
+    }
+
     pub(super) fn release_risk(&mut self, legs: &[(TicketId, Exposure)]) {
-        for leg in legs {
-            self.listing(leg.1.market).reserved.retain(|reserved| reserved != leg);
+        for &(ticket, leg) in legs {
+            let reserved = &mut self.listing(leg.market).reserved;
+            let own = reserved.extract_if(.., |(id, other)| (*id, other.is_single) == (ticket, leg.is_single));
+            let risk = own.map(|(_, other)| other.risk).sum::<Minor>() - leg.risk;
+            reserved.extend(risk.is_positive().then_some((ticket, Exposure { risk, ..leg })));
         }
     }
 
@@ -151,7 +242,7 @@ impl Cell {
             listing.reserved.clear();
         }
         for cell in subscribers {
-            self.send_note(cell, Note::Outcome(market, standing.clone()));
+            self.send_note(cell, Note::Outcome(market, standing.clone(), self.format));
         }
     }
 }

@@ -2,11 +2,11 @@
 
 use num_bigint::BigInt;
 use stakehold_actors::domain::{
-    sportsbook::{Leg, LegResult, Ticket},
+    sportsbook::{Leg, LegResult, LegTerms, Ticket},
     types::{MarketId, MarketResult, Minor, RunnerId, WinFraction},
 };
 
-use super::Standing;
+use super::{super::rules::share, Standing, board};
 
 /// The prices from which the deduction is another five points less than 90 %. It is none from 15.01 on.
 const RULE_4_FROM: [u32; 18] =
@@ -18,15 +18,37 @@ pub fn rule_4(factor: u32) -> u32 {
     90 - 5 * reached.count() as u32
 }
 
-/// Brings a leg up to date. `earlier` are the runners that were removed before it was reserved.
-pub fn judge(leg: &mut Leg, earlier: &[(RunnerId, u32)], standing: impl Fn(MarketId) -> Standing) {
+/// Applies the removals that are not among the `earlier` ones. Only a booked leg has `terms`.
+pub fn deduct(leg: &mut Leg, earlier: &[(RunnerId, u32)], terms: Option<LegTerms>, market: &Standing) {
+    let removals = if terms.is_some() { &market.removals } else { &market.removed };
+    let mut later: Vec<u32> =
+        removals.iter().filter(|removal| !earlier.contains(removal)).map(|(_, factor)| *factor).collect();
+    if let Some(terms) = terms {
+        for at in 0..later.len() {
+            later[at] = (u64::from(later[at]) * u64::from(100_000 - later[..at].iter().sum::<u32>()) / 100_000) as u32;
+        }
+        if let Some(each_way) = leg.each_way.as_mut().filter(|each_way| each_way.place_market == leg.market) {
+            each_way.divisor = board::terms(usize::from(terms.runners) - later.len(), terms.is_handicap).1;
+        }
+    }
+    leg.deduction = later.into_iter().map(rule_4).sum::<u32>().min(90) as u8;
+}
+
+/// Sets a leg's results.
+pub fn judge(leg: &mut Leg, standing: impl Fn(MarketId) -> Standing) {
     let win = standing(leg.market);
-    let later = win.removed.iter().filter(|removal| !earlier.contains(removal));
-    leg.deduction = later.map(|(_, factor)| rule_4(*factor)).sum::<u32>().min(90) as u8;
     leg.win = result(&win, leg.runner);
     leg.place = match leg.each_way {
         None => None,
         Some(_) if leg.win == Some(LegResult::Void) => leg.win,
+        Some(terms) if terms.place_market == leg.market && terms.divisor > 1 => match &win.result {
+            Some(MarketResult::Fractions(runners)) => {
+                // In a field in which it matters, only a handicap pays a quarter.
+                let (places, _) = board::terms(runners.len(), terms.divisor == 4);
+                Some(LegResult::Ran(share(&win.order, places, leg.runner)))
+            }
+            _ => None,
+        },
         Some(terms) => result(&standing(terms.place_market), leg.runner),
     };
 }
@@ -38,6 +60,7 @@ fn result(market: &Standing, runner: RunnerId) -> Option<LegResult> {
     match market.result.as_ref()? {
         MarketResult::Void => Some(LegResult::Void),
         MarketResult::Fractions(shares) => shares.iter().find(|(id, _)| *id == runner).map(|s| LegResult::Ran(s.1)),
+        MarketResult::FinishingOrder(_) => unreachable!("a market stores fractions"),
     }
 }
 

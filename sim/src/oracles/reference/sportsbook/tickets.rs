@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     batch::BatchRefusal,
     sportsbook::{
-        Exposure, HouseTotals, Leg, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket, TicketId, TicketRequest,
-        TicketStatus,
+        Exposure, HouseTotals, Leg, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket, TicketId,
+        TicketRequest, TicketStatus,
     },
     types::{MarketId, Minor, Reference, Refusal, RunnerId},
 };
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
-    super::cell::{Cell, Due},
-    Book, Note, Standing, returns,
+    super::cell::{Cell, Due, SAFEGUARDS},
+    Book, Note, Standing,
+    booking::{ANSWER_MS_MAX, Booking, exposures},
+    returns,
 };
 
 const TICKETS_MAX: usize = 10_000;
@@ -24,8 +26,8 @@ const REFUSAL_KEPT_MS: u64 = 60_000;
 #[derive(Clone, Debug)]
 pub struct Slip {
     pub ticket: Ticket,
-    request: TicketRequest,
-    good_until: Stamp,
+    pub request: TicketRequest,
+    pub good_until: Stamp,
     /// During its bet delay.
     is_held: bool,
     /// By leg, once it is reserved: the runners that were removed by then.
@@ -35,6 +37,7 @@ pub struct Slip {
     pub refusal: Option<BatchRefusal>,
     /// From the taking of the stake to the refusal or the first decision.
     pub holds_stake: bool,
+    pub booking: Option<Booking>,
 }
 
 impl Slip {
@@ -42,6 +45,47 @@ impl Slip {
         let Ticket { ticket, ref legs, stake, max_return, .. } = self.ticket;
         let Leg { market, runner, .. } = legs[leg];
         (ticket, Exposure { market, runner, is_single: legs.len() == 1, risk: max_return - stake })
+    }
+
+    /// What the legs' markets have reserved.
+    pub fn exposures(&self) -> Vec<(TicketId, Exposure)> {
+        let Some(booking) = &self.booking else { return self.earlier.keys().map(|leg| self.exposure(*leg)).collect() };
+        let legs = booking.charged.iter().map(|(at, risk)| (self.ticket.legs[*at], *risk));
+        let legs = legs.flat_map(|(Leg { market, runner, .. }, risk)| exposures(LegRisk { market, runner, risk }));
+        legs.map(|exposure| (self.ticket.ticket, exposure)).collect()
+    }
+
+    /// The risk that counts against the bankroll's share for multiples.
+    pub fn multiples(&self) -> Minor {
+        match &self.booking {
+            Some(booking) => booking.multiples,
+            None if self.ticket.legs.len() > 1 => self.ticket.max_return - self.ticket.stake,
+            None => Minor::ZERO,
+        }
+    }
+
+    /// Notes a reserved leg. Returns the later of two related legs.
+    pub fn note_leg(&mut self, leg: usize, keys: Vec<Reference>, removed: Vec<(RunnerId, u32)>) -> Option<usize> {
+        self.earlier.insert(leg, removed);
+        let event_of = |key: &Reference| key.as_str().split('-').take(2).collect::<Vec<_>>().join("-");
+        let is_part = |part: &Reference, whole: &Reference| {
+            self.booking.is_some() && whole.as_str().starts_with("event-") && event_of(part) == whole.as_str()
+        };
+        let relates = |key: &Reference| keys.iter().any(|own| own == key || is_part(own, key) || is_part(key, own));
+        let related = self.keys.iter().find(|(key, _)| relates(key)).map(|(_, other)| leg.max(*other));
+        self.keys.extend(keys.into_iter().map(|key| (key, leg)));
+        related
+    }
+
+    /// The ticket with its legs brought up to date.
+    pub fn judged(&self, standing: impl Fn(MarketId) -> Standing + Copy) -> Ticket {
+        let mut ticket = self.ticket.clone();
+        for (at, leg) in ticket.legs.iter_mut().enumerate() {
+            let terms = self.booking.as_ref().map(|booking| booking.terms[&at]);
+            returns::deduct(leg, &self.earlier[&at], terms, &standing(leg.market));
+            returns::judge(leg, standing);
+        }
+        ticket
     }
 
     pub fn is_accepted(&self) -> bool {
@@ -68,11 +112,11 @@ impl Book {
         totals
     }
 
-    fn waiting(&self, id: TicketId) -> Option<Slip> {
+    pub(super) fn waiting(&self, id: TicketId) -> Option<Slip> {
         self.slips.get(&id).filter(|slip| slip.ticket.status == TicketStatus::Waiting).cloned()
     }
 
-    fn store(&mut self, slip: Slip) {
+    pub(super) fn store(&mut self, slip: Slip) {
         self.tickets_touched.insert(slip.ticket.ticket);
         self.slips.insert(slip.ticket.ticket, slip);
     }
@@ -118,11 +162,16 @@ impl Cell {
         let id = TicketId(((u64::from(self.id.0) + 1) << 40) + self.book.count);
         let ticket = draft(id, self.stamp, &request, prices.as_deref().unwrap_or_default());
         let (earlier, keys) = Default::default();
-        let mut slip = Slip { ticket, request, good_until, is_held, earlier, keys, refusal: None, holds_stake: false };
+        let booking = prices.as_deref().ok().filter(|_| self.format >= SAFEGUARDS).map(Booking::new);
+        let (good_until, is_held) =
+            if booking.is_some() { (good_until.min(self.stamp + ANSWER_MS_MAX), false) } else { (good_until, is_held) };
+        let mut slip =
+            Slip { ticket, request, good_until, is_held, earlier, keys, refusal: None, holds_stake: false, booking };
         let admitted = prices.and_then(|prices| {
             self.check_legs(&mut slip)?;
             self.check_funds(&slip.ticket)?;
-            self.check_bankroll(slip.ticket.max_return - slip.ticket.stake).map(|()| prices)
+            let multiples = slip.booking.as_ref().map(|booking| booking.multiples).unwrap_or_default();
+            self.check_bankroll(slip.ticket.max_return - slip.ticket.stake, multiples).map(|()| prices)
         });
         match admitted {
             Err(refusal) => self.keep_refused(slip, refusal),
@@ -148,7 +197,7 @@ impl Cell {
         let admitted = priced.legs.clone().and_then(|prices| {
             self.check_legs(&mut slip)?;
             let more = slip.ticket.max_return - held.ticket.max_return;
-            if more.is_positive() { self.check_bankroll(more).map(|()| prices) } else { Ok(prices) }
+            if more.is_positive() { self.check_bankroll(more, Minor::ZERO).map(|()| prices) } else { Ok(prices) }
         });
         match admitted {
             // The position of a leg is stored in a byte.
@@ -173,6 +222,9 @@ impl Cell {
         let (id, good_until) = (slip.ticket.ticket, slip.good_until);
         self.due.insert((good_until.saturating_add(1), Due::Ticket(id)));
         self.book.store(slip.clone());
+        if slip.booking.is_some() {
+            return self.book_legs(slip);
+        }
         for (leg, &terms) in prices.iter().enumerate().filter(|_| !slip.is_held) {
             let (_, exposure) = slip.exposure(leg);
             // A leg in this cell may have refused the ticket already.
@@ -184,16 +236,16 @@ impl Cell {
     }
 
     /// Also sets the stake and the greatest return.
-    fn check_legs(&self, Slip { ticket, good_until, .. }: &mut Slip) -> Result<(), BatchRefusal> {
-        require(self.stamp <= *good_until, Refusal::Expired, None)?;
+    fn check_legs(&self, slip: &mut Slip) -> Result<(), BatchRefusal> {
+        require(self.stamp <= slip.good_until, Refusal::Expired, None)?;
         let mut used = Vec::new();
-        for (leg, index) in ticket.legs.iter().zip(0..) {
+        for (leg, index) in slip.ticket.legs.iter().zip(0..) {
             require(self.market_cell(leg.market).is_some(), Refusal::UnknownMarket, Some(index))?;
             require(markets(leg).iter().all(|market| !used.contains(market)), Refusal::RelatedLegs, Some(index))?;
             used.extend(markets(leg));
         }
-        ticket.max_return = returns::greatest(ticket).unwrap_or(Minor(i64::MAX));
-        require(ticket.max_return <= self.book.terms.max_return, Refusal::ReturnLimit, None)?;
+        require(slip.assess(self.book.terms.max_return), Refusal::ReturnLimit, None)?;
+        let ticket = &mut slip.ticket;
         ticket.stake = returns::lines(ticket).iter().map(|_| ticket.unit).sum();
         Ok(())
     }
@@ -205,7 +257,10 @@ impl Cell {
         require(wallet.available >= stake, Refusal::InsufficientFunds, None)
     }
 
-    fn check_bankroll(&self, more_risk: Minor) -> Result<(), BatchRefusal> {
+    pub(super) fn check_bankroll(&self, more_risk: Minor, more_multiples: Minor) -> Result<(), BatchRefusal> {
+        let multiples: Minor = self.book.slips.values().filter(|slip| slip.holds_stake).map(Slip::multiples).sum();
+        let fits = 2 * (multiples + more_multiples).0 <= self.book.terms.bankroll.0 + self.book.result;
+        require(fits || more_multiples.0 <= 0, Refusal::LiabilityLimit, None)?;
         let (bankroll, risk) = (self.book.terms.bankroll.0, self.book.totals().risk + i128::from(more_risk.0));
         require(bankroll > 0 && risk <= i128::from(bankroll + self.book.result), Refusal::LiabilityLimit, None)
     }
@@ -213,9 +268,7 @@ impl Cell {
     pub(super) fn leg_reserved(&mut self, answer: Reservation, keys: Vec<Reference>, removed: Vec<(RunnerId, u32)>) {
         let (id, leg) = (answer.ticket, usize::from(answer.leg));
         let Some(mut slip) = self.book.waiting(id) else { return self.release_legs(vec![(id, answer.exposure)]) };
-        slip.earlier.insert(leg, removed);
-        let related = slip.keys.iter().find(|(key, _)| keys.contains(key)).map(|(_, other)| leg.max(*other));
-        slip.keys.extend(keys.into_iter().map(|key| (key, leg)));
+        let related = slip.note_leg(leg, keys, removed);
         let is_accepted = related.is_none() && slip.earlier.len() == slip.ticket.legs.len();
         if is_accepted {
             slip.ticket.status = TicketStatus::Open;
@@ -234,7 +287,7 @@ impl Cell {
         self.due.remove(&(slip.good_until.saturating_add(1), Due::Ticket(id)));
         self.hold_stake(&mut slip, false);
         self.move_money(&slip.ticket, "return", slip.ticket.stake);
-        let reserved = slip.earlier.keys().map(|leg| slip.exposure(*leg)).collect();
+        let reserved = slip.exposures();
         self.keep_refused(slip, BatchRefusal { refusal, index: leg.map(|leg| leg as u16) });
         self.release_legs(reserved);
     }
@@ -249,15 +302,18 @@ impl Cell {
     /// A waiting ticket expires, and a refused one is forgotten.
     pub(in super::super) fn ticket_due(&mut self, id: TicketId) {
         if let Some(slip) = self.book.waiting(id) {
+            if slip.booking.as_ref().is_some_and(|booking| booking.is_delayed) {
+                return self.requote(slip);
+            }
             let silent = (0..slip.ticket.legs.len()).find(|leg| !slip.is_held && !slip.earlier.contains_key(leg));
-            self.refuse_ticket(id, Refusal::Expired, silent);
+            self.give_up(id, Refusal::Expired, silent);
         } else {
             self.book.slips.remove(&id);
             self.book.tickets_touched.insert(id);
         }
     }
 
-    fn release_legs(&mut self, legs: Vec<(TicketId, Exposure)>) {
+    pub(super) fn release_legs(&mut self, legs: Vec<(TicketId, Exposure)>) {
         let mut by_cell: BTreeMap<CellId, Vec<_>> = BTreeMap::new();
         for leg in legs {
             by_cell.entry(self.market_cell(leg.1.market).expect("it was reserved there")).or_default().push(leg);
@@ -293,18 +349,16 @@ impl Cell {
         self.review(&now.iter().map(|(_, id)| *id).collect::<Vec<_>>());
     }
 
-    fn review(&mut self, ids: &[TicketId]) {
+    pub(super) fn review(&mut self, ids: &[TicketId]) {
         let mut released = Vec::new();
         for id in ids {
             let Some(mut slip) = self.book.slips.get(id).filter(|slip| slip.is_accepted()).cloned() else { continue };
-            for (leg, earlier) in slip.ticket.legs.iter_mut().zip(slip.earlier.values()) {
-                returns::judge(leg, earlier, |market| self.book.known(market));
-            }
+            slip.ticket = slip.judged(|market| self.book.known(market));
             let due = returns::due(&slip.ticket);
             let (status, paid) = due.map_or((TicketStatus::Open, Minor::ZERO), |due| (TicketStatus::Settled, due));
             let change = paid - slip.ticket.paid;
             if slip.holds_stake && due.is_some() {
-                let legs = (0..slip.ticket.legs.len()).map(|leg| slip.exposure(leg));
+                let legs = slip.exposures().into_iter();
                 released.extend(legs.filter(|(_, leg)| self.book.known(leg.market).result.is_none()));
                 self.hold_stake(&mut slip, false);
                 self.book.result += slip.ticket.stake.0;

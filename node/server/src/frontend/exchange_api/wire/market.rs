@@ -65,7 +65,8 @@ pub enum RunnerStatus {
 pub fn runner_status(state: &MarketState, runner: &RunnerView) -> RunnerStatus {
     match (&state.view.result, runner.removed) {
         (_, Some(_)) | (Some(MarketResult::Void), _) => RunnerStatus::Removed,
-        (None, None) => RunnerStatus::Active,
+        // A market shows a finishing order as fractions.
+        (None | Some(MarketResult::FinishingOrder(_)), None) => RunnerStatus::Active,
         (Some(MarketResult::Fractions(shares)), None) => {
             let has_won = shares.iter().any(|(id, share)| *id == runner.runner && share.numerator > 0);
             if has_won { RunnerStatus::Winner } else { RunnerStatus::Loser }

@@ -73,6 +73,28 @@ pub(super) const IN_PLAY: Route = route(
 .body::<markets::TurnInPlay>()
 .answer::<markets::Market>();
 
+pub(super) const DELAY_RULES: Route = call(
+    Method::GET,
+    "/v1/markets/{market}/delay-rules",
+    "delay_rules",
+    "Get a market's rules for its bet delay",
+    |input| Ok(Request::GetDelayRules { market: input.market()? }),
+)
+.answer::<markets::MarketDelayRules>();
+
+pub(super) const SET_DELAY_RULES: Route = call(
+    Method::PUT,
+    "/v1/markets/{market}/delay-rules",
+    "set_delay_rules",
+    "Set a market's rules for its bet delay",
+    |input| {
+        Ok(Request::SetDelayRules { market: input.market()?, rules: input.json::<markets::MarketDelayRules>()?.into() })
+    },
+)
+.operator()
+.body::<markets::MarketDelayRules>()
+.answer::<markets::MarketDelayRules>();
+
 pub(super) const RECONCILE: Route = call(
     Method::POST,
     "/v1/markets/{market}/reconcile",

@@ -9,7 +9,7 @@ use stakehold_actors::{
 use super::{AFTER, ROWS_LIMIT, Route, call};
 use crate::protocol::{
     json::{
-        sportsbook::{AllOdds, MarketOffer, Odds, Offer, SetOdds, Sportsbook, SportsbookTerms},
+        sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, Sportsbook, SportsbookTerms},
         tickets::{PlaceTicket, Ticket, Tickets},
     },
     problem::Problem,
@@ -88,7 +88,11 @@ pub(super) const OFFER: Route =
 
 pub(super) const SET_OFFER: Route =
     call(Method::PUT, "/v1/markets/{market}/offer", "set_offer", "Offer a market at fixed odds", |input| {
-        Ok(BookRequest::SetOffer { market: input.market()?, offer: Some(input.json::<Offer>()?.into()) }.into())
+        let (market, offer) = (input.market()?, input.json::<Offer>()?);
+        if offer.each_way.as_ref().is_some_and(|terms| terms.place_market.0 == 0 || offer.standard_each_way.is_some()) {
+            return Err(Problem::invalid("`each_way` needs a place market, and excludes `standard_each_way`."));
+        }
+        Ok(BookRequest::SetOffer { market, offer: Some(offer.into()) }.into())
     })
     .operator()
     .body::<Offer>()
@@ -103,6 +107,16 @@ pub(super) const END_OFFER: Route = call(
 )
 .operator()
 .answer::<MarketOffer>();
+
+pub(super) const WITHHELD: Route = call(
+    Method::GET,
+    "/v1/markets/{market}/offer/withheld",
+    "withheld",
+    "Learn why a market's offer is not quoted in full",
+    |input| Ok(BookRequest::Withheld { market: input.market()? }.into()),
+)
+.operator()
+.answer::<OfferWithheld>();
 
 pub(super) const HOUSE: Route =
     call(Method::GET, "/v1/sportsbook", "sportsbook", "Get the sportsbook's terms, risk and result", |_| {

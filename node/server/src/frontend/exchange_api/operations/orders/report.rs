@@ -73,7 +73,7 @@ impl From<Refusal> for Failure {
             R::InvalidSize | R::InvalidReduction | R::InvalidAmount => Flaw::InvalidBetSize.into(),
             R::InvalidMinFill => Flaw::InvalidMinFillSize.into(),
             R::InvalidProfitRatio => Flaw::InvalidProfitRatio.into(),
-            R::Conflict => Flaw::TimeInForceConflict.into(),
+            R::Conflict | R::FillOrKillNotAllowed => Flaw::TimeInForceConflict.into(),
             R::PersistenceNotAllowed => Flaw::InvalidPersistenceType.into(),
             R::StartingPriceNotAvailable => Flaw::MarketNotOpenForBspBetting.into(),
             R::StartingPriceBinding => Flaw::InvalidBidType.into(),
@@ -96,6 +96,8 @@ impl From<Refusal> for Failure {
             | R::TooManyPayments
             | R::PaymentDecided
             | R::NotClaimant
+            | R::CashOutPending
+            | R::FinishingOrderRequired
             | R::DepositLimit
             | R::CoolingOff
             | R::NoPendingIncrease

@@ -1,0 +1,51 @@
+//! The state that a market has from [`MARKET_SAFEGUARDS`](crate::domain::format::MARKET_SAFEGUARDS) on. As with the
+//! [extension](super::extension), a snapshot stores it beside the market, and in older formats it stays at its default.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Market, delay::Delays};
+use crate::domain::{containers::shared, ordering::delay::DelayRules, types::RunnerId};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Supplement {
+    /// Whether the reserve also has the bound by scale. It is fixed at creation, since margins must equal the reserve.
+    pub(super) scales_reserve: bool,
+    /// The scheduled start has passed while the market was not open.
+    pub(super) has_missed_start: bool,
+    /// The reduction factors, in the order of the removals.
+    pub(super) factors: Vec<u32>,
+    /// That of the present result, or empty.
+    pub(super) finishing_order: Vec<Vec<RunnerId>>,
+    pub(super) rules: DelayRules,
+    #[serde(with = "shared")]
+    pub(super) delays: Arc<Delays>,
+}
+
+impl Market {
+    /// For a market without orders.
+    pub(crate) fn supplement_new(&mut self, is_firm: bool) {
+        self.supplement.scales_reserve = self.definition.winners == 1;
+        self.supplement.rules.firm = is_firm;
+    }
+
+    /// Migrates a market of an older format. No ticket depends on the order of its removals so far.
+    pub(crate) fn supplement_old(&mut self) {
+        self.supplement.factors = self.runners.iter().filter_map(|runner| runner.removed).collect();
+    }
+
+    pub(crate) fn saved_supplement(&self) -> &Supplement {
+        &self.supplement
+    }
+
+    /// Call this before [`set_non_runners`](Self::set_non_runners), which derives the reserves.
+    pub(crate) fn restore_supplement(&mut self, supplement: Supplement) {
+        self.supplement = supplement;
+    }
+
+    /// While this is set, the market opens only in play.
+    pub(crate) fn set_missed_start(&mut self, has_missed_start: bool) {
+        self.supplement.has_missed_start = has_missed_start;
+    }
+}

@@ -1,0 +1,196 @@
+//! What a customer can do, and how the search draws it.
+
+use std::fmt;
+
+use stakehold_actors::domain::{
+    ladder::{TICKS, Tick},
+    types::{AccountId, MarketId, Minor, RunnerId, Side},
+};
+
+use super::{house::House, league::ACCOUNTS};
+use crate::rng::Rng;
+
+const MOVES_MAX: usize = 8;
+
+#[derive(Clone, Debug)]
+pub struct Move {
+    pub when: When,
+    pub account: AccountId,
+    pub act: Act,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum When {
+    Now,
+    /// This and the next come a second later, which is within a bet delay.
+    IfNews,
+    IfQuiet,
+}
+
+#[derive(Clone, Debug)]
+pub enum Act {
+    Order(Order),
+    Ticket(Slip),
+    CancelAll(MarketId),
+    CashOut(MarketId),
+    /// For a bet delay.
+    Wait,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Order {
+    pub market: MarketId,
+    /// `None` is the same order on every runner.
+    pub runner: Option<RunnerId>,
+    pub side: Side,
+    pub tick: Tick,
+    pub size: Minor,
+    pub kind: Kind,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Kind {
+    Limit,
+    FillOrKill,
+    OnClose,
+    StartingPrice,
+}
+
+/// One line of all the legs, at the prices of the moment.
+#[derive(Clone, Debug)]
+pub struct Slip {
+    pub legs: Vec<(MarketId, RunnerId)>,
+    pub unit: Minor,
+    pub each_way: bool,
+}
+
+impl Move {
+    pub fn tenfold(&self) -> Self {
+        let mut larger = self.clone();
+        if let Act::Order(Order { size, .. }) | Act::Ticket(Slip { unit: size, .. }) = &mut larger.act {
+            size.0 *= 10;
+        }
+        larger
+    }
+}
+
+impl Slip {
+    /// The move that stakes so many minor units on it, unless that rounds to nothing.
+    pub fn staking(&self, stake: f64) -> Option<Move> {
+        let unit = Minor((stake / if self.each_way { 2.0 } else { 1.0 }).round() as i64);
+        let act = Act::Ticket(Self { unit, ..self.clone() });
+        unit.is_positive().then_some(Move { when: When::Now, account: ACCOUNTS[0], act })
+    }
+}
+
+/// Every single and double, to win and each-way.
+pub fn all_tickets(house: &House) -> Vec<Slip> {
+    let legs: Vec<_> = house.markets().flat_map(|market| house.runners().map(move |runner| (market, runner))).collect();
+    let doubles = legs.iter().flat_map(|a| legs.iter().filter(|b| a.0 < b.0).map(|b| vec![*a, *b]));
+    let lines = legs.iter().map(|leg| vec![*leg]).chain(doubles);
+    lines
+        .flat_map(|legs| [false, true].map(|each_way| Slip { legs: legs.clone(), unit: Minor(1_000), each_way }))
+        .collect()
+}
+
+/// The moves with a few added, changed or dropped.
+pub fn vary(mut moves: Vec<Move>, house: &House, rng: &mut Rng) -> Vec<Move> {
+    for _ in 0..rng.between(2, 4) {
+        let (at, mut made) = (rng.below(moves.len() as u64) as usize, draw(house, rng));
+        match (moves.get(at), rng.below(10)) {
+            (Some(Move { act: Act::Order(like), .. }), 0..6) => made.act = Act::Order(nudge(*like, house, rng)),
+            (Some(Move { act: Act::Order(like), .. }), 6) => {
+                moves[at].act = Act::Order(nudge(*like, house, rng));
+                continue;
+            }
+            (Some(_), 7) => {
+                moves.remove(at);
+                continue;
+            }
+            _ => {}
+        }
+        moves.push(made);
+    }
+    moves.truncate(MOVES_MAX);
+    moves.sort_by_key(|made| made.when as u8);
+    moves
+}
+
+fn draw(house: &House, rng: &mut Rng) -> Move {
+    let order = draw_order(house, rng);
+    let act = match rng.below(20) {
+        0 => Act::Ticket(rng.pick(&all_tickets(house)).clone()),
+        1 => Act::CancelAll(order.market),
+        2 => Act::CashOut(order.market),
+        3 => Act::Wait,
+        _ => Act::Order(order),
+    };
+    let when = if rng.percent(85) { When::Now } else { *rng.pick(&[When::IfNews, When::IfQuiet]) };
+    Move { when, account: *rng.pick(&ACCOUNTS), act }
+}
+
+fn draw_order(house: &House, rng: &mut Rng) -> Order {
+    let (markets, runners): (Vec<_>, Vec<_>) = (house.markets().collect(), house.runners().collect());
+    let tick = match rng.below(3) {
+        0 => Tick::of_price(100 * rng.between(2, 10) as u32),
+        1 => Tick::new(*rng.pick(&[0, 1, 2, TICKS - 1])),
+        _ => Tick::new(rng.below(TICKS as u64) as usize),
+    };
+    Order {
+        market: *rng.pick(&markets),
+        runner: rng.percent(50).then(|| *rng.pick(&runners)),
+        side: *rng.pick(&[Side::Back, Side::Lay]),
+        tick: tick.expect("it is on the ladder"),
+        size: Minor(if rng.percent(60) { 10_000 } else { rng.between(1, 400) }),
+        kind: if rng.percent(75) {
+            Kind::Limit
+        } else {
+            *rng.pick(&[Kind::FillOrKill, Kind::OnClose, Kind::StartingPrice])
+        },
+    }
+}
+
+/// A similar order.
+fn nudge(like: Order, house: &House, rng: &mut Rng) -> Order {
+    let other = draw_order(house, rng);
+    let near = Tick::new((like.tick.index() + rng.below(5) as usize).saturating_sub(2)).unwrap_or(like.tick);
+    Order {
+        market: if rng.percent(10) { other.market } else { like.market },
+        runner: if rng.percent(20) { other.runner } else { like.runner },
+        side: other.side,
+        tick: *rng.pick(&[like.tick, like.tick, near, near, other.tick]),
+        size: if rng.percent(20) { other.size } else { like.size },
+        kind: if rng.percent(20) { other.kind } else { like.kind },
+    }
+}
+
+impl fmt::Display for Move {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let when = ["Account", "After any news, account", "Without news, account"][self.when as usize];
+        write!(f, "{when} {} ", self.account)?;
+        match &self.act {
+            Act::Order(Order { market, runner, side, tick, size, kind }) => {
+                let (verb, price) =
+                    (if *side == Side::Back { "backs" } else { "lays" }, f64::from(tick.price()) / 100.0);
+                let runner = runner.map_or_else(|| "every runner".into(), |runner| format!("runner {runner}"));
+                let kind =
+                    ["", ", fill or kill", ", or else at the starting price", ", as a limit on the starting price"]
+                        [*kind as usize];
+                write!(f, "{verb} {runner} of market {market} for {size} at {price:.2}{kind}.")
+            }
+            Act::Ticket(Slip { legs, unit, each_way }) => {
+                let legs: Vec<_> =
+                    legs.iter().map(|(market, runner)| format!("runner {runner} of market {market}")).collect();
+                write!(
+                    f,
+                    "takes a ticket of {unit}{} on {}.",
+                    if *each_way { " each-way" } else { "" },
+                    legs.join(" and ")
+                )
+            }
+            Act::CancelAll(market) => write!(f, "cancels its orders in market {market}."),
+            Act::CashOut(market) => write!(f, "cashes out in market {market}."),
+            Act::Wait => f.write_str("waits for a bet delay."),
+        }
+    }
+}
