@@ -134,6 +134,7 @@ fn body(route: &str) -> Value {
         "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),
         "set_sportsbook" => json!({"bankroll": 0, "min_stake": 100, "max_return": 1_000}),
+        "set_delay_rules" => json!({"firm": true, "fill_or_kill": true}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 0}),
         // Too short, so no session ends.
