@@ -108,8 +108,9 @@ def test_one_trace_follows_a_bet_across_nodes_and_cells_and_is_named_in_the_logs
     assert set(spans) == {"gateway", "peer_request", "order", "bet_delay", "funding", "commit"}
     gateway, delay = spans["gateway"], spans["bet_delay"]
     assert attributes(gateway)["stakehold.operation"] == "Place"
-    assert gateway.start_time_unix_nano <= delay.start_time_unix_nano
-    assert delay.end_time_unix_nano <= spans["funding"].start_time_unix_nano <= gateway.end_time_unix_nano
+    # The delay is firm, so the money moves first.
+    assert gateway.start_time_unix_nano <= spans["funding"].start_time_unix_nano <= delay.start_time_unix_nano
+    assert delay.end_time_unix_nano <= gateway.end_time_unix_nano
 
     def check_logs():
         exported = [attributes(record) for record in collector.logs if record.trace_id == gateway.trace_id]
