@@ -47,7 +47,7 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
         "/operator/members": [],
         "/operator/forecast": ["1 hour", "6 hours", "1 day", "1 week", "New entry"],
         f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"]
-        + ["Offer"],
+        + ["Delay rules", "Offer"],
         "/operator/sportsbook": [],
         "/operator/approvals": [],
         "/operator/staff": [],
