@@ -55,8 +55,8 @@ impl<M: Machine> Host<M> {
         local.serving.values().filter(|group| !group.is_retired()).cloned().collect::<Vec<_>>().into_iter()
     }
 
-    /// The first local group whose replica does not vote, or lacks entries or volumes. Until there is none, stopping
-    /// another node could cost that group its quorum.
+    /// The first local group whose replica does not vote, lacks entries or volumes, or is changing its voters. Until there
+    /// is none, stopping another node could cost that group its quorum.
     pub fn lagging_group(&self) -> Option<CellId> {
         let (local, view) = (self.local(), self.view());
         let voting = view.topology.groups.iter().filter(|(_, plan)| plan.voters.contains(&self.world.node));
@@ -64,7 +64,9 @@ impl<M: Machine> Host<M> {
             local.groups.get(id).is_some_and(|group| {
                 let is_whole =
                     |cell| self.replica(cell).is_some_and(|r| r.is_up_to_date()) && self.missing_volume(cell).is_none();
-                group.is_voter() && group.cells().all(is_whole)
+                // A joint or uncommitted membership still needs a majority of the old voters, one of which may be lost.
+                let is_settled = group.engine().is_some_and(|engine| engine.members().settled);
+                is_settled && group.is_voter() && group.cells().all(is_whole)
             })
         };
         voting.map(|(id, _)| *id).find(|id| !is_current(id))
