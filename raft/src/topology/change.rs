@@ -167,6 +167,23 @@ impl Topology {
                 return refuse(format!("{why} are down, and its replicas cannot move without a quorum"));
             }
         }
+        // A node that is down stays a target only if the zone rule needs it, and then nothing could move.
+        let mut later = self.clone();
+        for (other, node) in &mut later.nodes {
+            node.is_absent |= observed.silent_ms.contains_key(other) && !observed.answers(*other);
+        }
+        let target = later.target();
+        for group in self.groups_on(id) {
+            let mut new = target[&group].iter().filter(|node| !self.groups[&group].voters.contains(node)).peekable();
+            if let Some(&&down) = new.peek()
+                && new.all(|node| later.nodes[node].is_absent)
+            {
+                let zone = &self.nodes[&down].zone;
+                return refuse(format!(
+                    "its replicas could only go to {down}, which is down; join another node in {zone:?} first"
+                ));
+            }
+        }
         Ok(())
     }
 

@@ -142,6 +142,20 @@ fn no_zone_keeps_a_majority() {
 }
 
 #[test]
+fn a_node_of_a_dead_zone_leaves_only_once_its_replicas_have_somewhere_to_go() {
+    let mut model = Model::found(&["a", "a", "b", "b", "c", "c"], 16);
+    model.settle();
+    model.down.extend([NodeId(5), NodeId(6)]);
+    assert!(model.refusal(Change::Decommission(NodeId(5))).contains("n6, which is down; join another node in \"c\""));
+    model.join("d");
+    for id in [5, 6] {
+        model.change(Change::Decommission(NodeId(id))).unwrap();
+    }
+    model.settle();
+    assert_eq!((model.voters(), model.topology.is_settled()), ([1, 2, 3, 4, 7].into(), true));
+}
+
+#[test]
 fn surviving_a_region_takes_three_and_leaders_stay_in_the_primary() {
     let survive =
         SettingsChange { survive: Some(Survive::Region), primary_region: Some("eu".into()), ..Default::default() };
