@@ -1,6 +1,10 @@
 //! `stakehold autoscale`: adds and removes local nodes as the forecast asks.
 
-use std::{ffi::OsString, net::IpAddr, path::PathBuf};
+use std::{
+    ffi::OsString,
+    net::IpAddr,
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, value_parser};
 use stakehold_raft::topology::{NODES_MAX, check_zone};
@@ -9,14 +13,21 @@ use tracing::level_filters::LevelFilter;
 use super::serve::ServeArgs;
 use crate::{
     client::{
-        Target,
+        HttpClient, Target,
         members::MemberClient,
         target::{Sources, data_dir},
     },
-    config::{Log, LogFormat},
+    config::{Log, LogFormat, ledger_log::LOG_KEY_FILE},
+    protocol::{
+        json::log::{LogState, LogStatus},
+        log::keys::{KeyKind, SigningKey},
+    },
     server::logging,
     sys::{signals, world::SystemEntropy},
-    tools::autoscale::{AutoscaleError, Autoscaler, Launch, Limits, Site},
+    tools::{
+        autoscale::{AutoscaleError, Autoscaler, Launch, Limits, Site},
+        log::download,
+    },
 };
 
 /// Flags of `serve` whose values differ from node to node, or that would keep it from serving.
@@ -46,13 +57,15 @@ const RESERVED_FLAGS: [&str; 18] = [
 /// It needs the operator's token, and a member that has `tls.ca_key`. It removes only nodes that it started, one at a
 /// time, and none while a member is down. It starts a node again if it stops.
 ///
+/// If the cluster has a ledger log and is not the local `dev` cluster, give its key as `-- --log-key FILE`.
+///
 /// SIGTERM or Ctrl-C ends the autoscaler and leaves its nodes running, because the cluster's quorum may depend on them.
 /// The next run with the same --dir takes them over. With --max 0 it decommissions them all, and exits.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   stakehold autoscale --max 5
-  stakehold autoscale --max 9 --zone a --zone b --zone c -- --log-format json
+  stakehold autoscale --max 9 --zone a --zone b --zone c -- --log-key cluster/log.key
   stakehold autoscale --max 0")]
 pub(crate) struct AutoscaleArgs {
     /// The most storage nodes in the cluster, including those that it did not start; up to 128.
@@ -103,12 +116,17 @@ pub(crate) async fn run(args: AutoscaleArgs) -> Result<(), String> {
     let targets = Target::all_from_sources(&Sources::of_process(urls.as_deref(), args.data.as_deref()));
     let targets = targets.map_err(|error| error.to_string())?;
     let client = MemberClient::new(&targets).map_err(|error| error.to_string())?;
+    let data = args.data.unwrap_or_else(data_dir);
+    let mut flags = args.flags;
+    if args.max > 0 && !flags.iter().any(|flag| flag.to_string_lossy().starts_with("--log-key")) {
+        flags.extend(log_key(&targets, &data).await?.into_iter().flat_map(|file| ["--log-key".into(), file.into()]));
+    }
     let launch = Launch {
         program: std::env::current_exe().map_err(|error| format!("This program's path is unknown: {error}."))?,
         host: args.host,
         first_http_port: args.http_port,
         first_quic_port: args.quic_port,
-        flags: args.flags,
+        flags,
     };
     let site = Site::open(&args.dir, launch).map_err(|error| format!("{error}."))?;
     let limits = Limits { storage: args.max.into(), edges: args.max_edges.unwrap_or(args.max).into() };
@@ -121,9 +139,27 @@ pub(crate) async fn run(args: AutoscaleArgs) -> Result<(), String> {
         tracing::info!(nodes, dir = ?args.dir, "its nodes keep running; `--max 0` decommissions them");
     }
     outcome.map_err(|error| match error {
-        AutoscaleError::Cluster(error) => targets[0].explain(error, &args.data.unwrap_or_else(data_dir)).to_string(),
+        AutoscaleError::Cluster(error) => targets[0].explain(error, &data).to_string(),
         AutoscaleError::Local(_) => error.to_string(),
     })
+}
+
+/// The key of a `dev` cluster in `data`, if the cluster has a ledger log. A cell whose replicas all lack it signs nothing.
+async fn log_key(targets: &[Target], data: &Path) -> Result<Option<PathBuf>, String> {
+    for client in targets.iter().filter_map(|target| HttpClient::new(target).ok()) {
+        // The autoscaler reports a cluster that does not answer.
+        let Ok(LogStatus { cells, .. }) = download::status(&client).await else { continue };
+        if cells.iter().all(|log| log.state == LogState::Off) {
+            break;
+        }
+        let file = std::path::absolute(data.join("cluster").join(LOG_KEY_FILE)).ok().filter(|file| {
+            let own = SigningKey::read(file, KeyKind::Log).map(|key| key.verifier().to_string());
+            own.is_ok_and(|own| cells.iter().any(|log| log.key.as_ref() == Some(&own)))
+        });
+        let advice = "The cluster has a ledger log, which new nodes must sign too; add `-- --log-key FILE`.";
+        return file.map(Some).ok_or_else(|| advice.into());
+    }
+    Ok(None)
 }
 
 /// Finds a mistake now instead of when the first node is needed.

@@ -38,6 +38,7 @@ impl Autoscaler {
         let [port, max, edges] = [self.ports.first(), max, max.min(1)].map(|number| number.to_string());
         let mut command = site.client(1, &["autoscale", "--max", &max, "--http-port", &port, "--quic-port", &port]);
         command.args(["--max-edges", &edges]).arg("--dir").arg(&self.dir);
+        command.args(["--", "--log-key"]).arg(site.path("log.key"));
         command
     }
 
@@ -110,6 +111,8 @@ async fn a_calendar_entry_takes_three_nodes_to_five_before_it_begins_and_back_af
     let site = Site::found_with(3, &FORECAST).await;
     let (api, mut autoscaler) = (site.api(1), Autoscaler::new(&site));
     let load = Load::start(api.clone()).await;
+    let keyless = site.client(1, &["autoscale", "--max", "6", "--dir"]).arg(&autoscaler.dir).output().unwrap();
+    assert!(String::from_utf8_lossy(&keyless.stderr).contains("--log-key"), "{keyless:?}");
     autoscaler.start(&site, 6);
     let start = now_ms() + 3_600_000;
     let entry = announce(&api, start, start + 60_000, json!({"commands": COMMANDS})).await;
