@@ -67,9 +67,20 @@ pub enum BackupError {
     Source(String),
     #[error("the object `{object}` {error}")]
     Sealed { object: String, error: SealError },
+    /// The log can be restored only until a time before the one that was asked for.
+    #[error("{cause}")]
+    EndsEarly { until: Stamp, cause: Box<BackupError> },
 }
 
 impl BackupError {
+    /// Whether one object is lost, so that others may do instead.
+    fn is_loss(&self) -> bool {
+        match self {
+            Self::Sealed { error, .. } => !matches!(error, SealError::UnknownKey(_)),
+            _ => matches!(self, Self::Missing { .. } | Self::Damaged { .. } | Self::Foreign { .. }),
+        }
+    }
+
     /// Whether the shipper should try again.
     fn is_transient(&self) -> bool {
         matches!(self, Self::Store { .. } | Self::Source(_))

@@ -1,8 +1,10 @@
-//! The shipper's task that takes bases: one when a chain has none, and then at intervals.
+//! The shipper's task that takes bases: one when a chain has none, and then at intervals. In between it checks that the
+//! store still has what the newest one needs.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     convert::Infallible,
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -11,7 +13,9 @@ use tokio::{sync::watch, time::Instant};
 use super::{
     BackupError, Catalog,
     log::Shipped,
-    objects::{Base, CellSnapshot, GroupSnapshot, base_name, piece_name, volume_name},
+    objects::{
+        BASES, Base, CellSnapshot, GroupSnapshot, LOG, SNAPSHOTS, VOLUMES, base_name, log_name, piece_name, volume_name,
+    },
     protocol::{Export, Request, Response},
     shipper::{Context, Outage},
 };
@@ -22,6 +26,11 @@ use crate::{
     timer,
 };
 
+/// A check lists the whole store, so there are only so many from one base to the next.
+const CHECKS_PER_BASE: u32 = 24;
+const CHECK_PAUSE_MIN: Duration = Duration::from_secs(2);
+const CHECK_PAUSE_MAX: Duration = Duration::from_hours(1);
+
 pub(super) struct BaseTask<'a> {
     context: &'a Context,
     shipped: watch::Receiver<Shipped>,
@@ -29,11 +38,13 @@ pub(super) struct BaseTask<'a> {
     due_at: Stamp,
     /// The volumes that are in the store.
     volumes: BTreeSet<VolumeHash>,
+    /// The newest base, unless it is known to be incomplete.
+    newest: Option<Base>,
 }
 
 impl<'a> BaseTask<'a> {
     pub fn new(context: &'a Context, shipped: watch::Receiver<Shipped>, catalog: &Catalog) -> Self {
-        let mut task = Self { context, shipped, due_at: 0, volumes: BTreeSet::new() };
+        let mut task = Self { context, shipped, due_at: 0, volumes: BTreeSet::new(), newest: None };
         // With another key, a base is due at once and uploads all volumes again. Pruning then frees the old key.
         if let Some((number, base)) = catalog.bases.last_key_value()
             && catalog.base_key(*number) == context.objects.key()
@@ -47,15 +58,19 @@ impl<'a> BaseTask<'a> {
     fn note(&mut self, base: &Base) {
         self.due_at = base.from.saturating_add(self.context.config.base_every.as_millis() as u64);
         self.volumes = base.volumes().copied().collect();
+        self.newest = Some(base.clone());
     }
 
     pub async fn run(mut self) -> Result<Infallible, BackupError> {
         let context = self.context;
+        let pause = (context.config.base_every / CHECKS_PER_BASE).clamp(CHECK_PAUSE_MIN, CHECK_PAUSE_MAX);
         loop {
             let ((last, chain), due_at) = (*context.base.borrow(), self.due_at);
             let is_due =
                 |log: &Shipped| log.confirmed_at.is_some() && (log.chain != chain || log.complete_at() >= due_at);
-            let (number, before) = (last + 1, self.wait_for(is_due).await);
+            let (number, due) = (last + 1, timer::timeout(pause, self.wait_for(is_due)).await);
+            self.check_store().await;
+            let Ok(before) = due else { continue };
             let Some(groups) = self.copy_groups(number, &before).await? else { continue };
             // A snapshot may depend on entries of other groups that were committed just before it was taken.
             let copied_at = Some(Instant::now());
@@ -71,6 +86,37 @@ impl<'a> BaseTask<'a> {
             context.base.send_replace((number, base.chain));
             self.note(&base);
         }
+    }
+
+    /// If an object is missing that the last point needs, makes a base due. No point is reported until it is complete.
+    pub async fn check_store(&mut self) {
+        if let Err(error) = self.find_losses().await {
+            tracing::warn!(%error, "the store could not be checked for lost objects");
+        }
+    }
+
+    async fn find_losses(&mut self) -> Result<(), BackupError> {
+        let (Context { objects, base: known, .. }, Some(base)) = (self.context, &self.newest) else { return Ok(()) };
+        let (number, last_log) = (known.borrow().0, self.shipped.borrow().number);
+        let mut found = BTreeSet::new();
+        for folder in [BASES, SNAPSHOTS, VOLUMES, LOG] {
+            found.extend(objects.list(folder).await?);
+        }
+        objects.require_start().await?;
+        let cells = base.groups.values().flat_map(|group| group.cells.iter().map(|cell| (group.attempt, cell)));
+        let pieces = cells.flat_map(|(attempt, (cell, snapshot))| {
+            (0..snapshot.pieces).map(move |piece| piece_name(number, attempt, *cell, piece))
+        });
+        let needed = [base_name(number)].into_iter().chain(pieces).chain(base.volumes().map(volume_name));
+        let missing = needed.chain((base.first_log..=last_log).map(log_name)).find(|name| !found.contains(name));
+        if let Some(object) = missing {
+            tracing::error!(object, "the store has lost an object: the backup is not current until the next base");
+            self.volumes.retain(|hash| found.contains(&volume_name(hash)));
+            self.newest = None;
+            // No chain has the number 0.
+            known.send_replace((number, 0));
+        }
+        Ok(())
     }
 
     async fn wait_for(&mut self, condition: impl FnMut(&Shipped) -> bool) -> Shipped {

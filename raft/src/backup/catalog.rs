@@ -10,7 +10,10 @@ use bytes::Bytes;
 use super::{
     BackupError, Store,
     envelope::damaged,
-    objects::{Base, HEAD, Head, LogObject, Objects, Start, base_name, log_name, piece_name, volume_name},
+    objects::{
+        BASES, Base, HEAD, Head, LOG, LogObject, Objects, Start, base_name, log_name, number_in, piece_name,
+        volume_name,
+    },
 };
 use crate::{
     history::{self, VolumeHash},
@@ -31,6 +34,10 @@ pub struct Catalog {
     /// With its number.
     pub(super) last_log: Option<(u64, LogObject)>,
     periods: Vec<Period>,
+    /// The objects that were passed over. `None` if such an object is an error.
+    losses: Option<Vec<BackupError>>,
+    /// The place among those of a loss that may hide the newest part of the backup.
+    lost_end: Option<usize>,
 }
 
 /// A time without gaps in the log. Every point in it can be restored.
@@ -57,49 +64,125 @@ impl Catalog {
     /// # Errors
     /// Also if `sealer` lacks the key of an object.
     pub async fn open_sealed(store: Arc<dyn Store>, sealer: Sealer) -> Result<Self, BackupError> {
+        Self::read(store, sealer, None).await
+    }
+
+    /// As [`open_sealed`](Self::open_sealed), for a restore: it passes over every lost object but `start`.
+    #[doc(hidden)]
+    pub async fn salvage(store: Arc<dyn Store>, sealer: Sealer) -> Result<Self, BackupError> {
+        Self::read(store, sealer, Some(Vec::new())).await
+    }
+
+    async fn read(
+        store: Arc<dyn Store>,
+        sealer: Sealer,
+        losses: Option<Vec<BackupError>>,
+    ) -> Result<Self, BackupError> {
         let (objects, start) = Objects::open(store, sealer).await?;
-        let head: Head = objects.get(HEAD).await?;
+        let (bases, base_keys, periods) = Default::default();
+        let mut catalog = Self { objects, start, bases, base_keys, last_log: None, periods, losses, lost_end: None };
+        let head = match catalog.tolerate(catalog.objects.get::<Head>(HEAD).await)? {
+            Some(head) => head,
+            None => Head { base: catalog.last_in(BASES).await?, log: catalog.last_in(LOG).await? },
+        };
         // Before the log, so that every base finds its log objects.
-        let (mut bases, mut base_keys) = (BTreeMap::new(), BTreeMap::new());
-        for number in start.base.. {
-            match objects.find_with_key::<Base>(&base_name(number)).await? {
-                Some((base, key)) => {
-                    bases.insert(number, base);
-                    base_keys.extend(key.map(|key| (number, key)));
-                }
-                None if number <= head.base => return Err(BackupError::Missing { object: base_name(number) }),
-                None => break,
-            }
+        let lost_base = catalog.read_bases(head.base).await?;
+        catalog.read_last_log(catalog.bases.values().map(|base| base.last_log).fold(head.log, u64::max)).await?;
+        catalog.find_periods().await?;
+        let last_log = catalog.last_log.as_ref().map(|(number, _)| *number);
+        if catalog.periods.last().map(|period| period.last_log) != last_log {
+            catalog.lost_end = catalog.lost_end.or(lost_base);
         }
-        let known = bases.values().map(|base| base.last_log).fold(head.log, u64::max);
-        let mut last_log = None;
-        for number in known.max(1).. {
-            match objects.find::<LogObject>(&log_name(number)).await? {
-                Some(object) => last_log = Some((number, object)),
-                None if number == known => return Err(BackupError::Missing { object: log_name(number) }),
-                None => break,
-            }
-        }
-        let mut catalog = Self { objects, start, bases, base_keys, last_log, periods: Vec::new() };
-        catalog.periods = catalog.find_periods().await?;
         Ok(catalog)
     }
 
-    /// Walks back from chain to chain. Each ends just before the first object of the next.
-    async fn find_periods(&self) -> Result<Vec<Period>, BackupError> {
-        let mut periods = Vec::new();
-        let mut end = self.last_log.as_ref().map(|(number, object)| (*number, object.chain, object.complete_at()));
-        while let Some((last_log, chain, to)) = end.take() {
-            let bases: Vec<u64> = self.bases.iter().filter(|(_, base)| base.chain == chain).map(|(n, _)| *n).collect();
-            if let Some(first) = bases.first() {
-                periods.insert(0, Period { from: self.bases[first].from.min(to), to, bases, last_log });
+    /// `None` for a lost object, if this catalog passes over those.
+    fn tolerate<T>(&mut self, read: Result<T, BackupError>) -> Result<Option<T>, BackupError> {
+        match (read, &mut self.losses) {
+            (Err(error), Some(losses)) if error.is_loss() => {
+                losses.push(error);
+                Ok(None)
             }
-            if chain > self.start.log {
-                let object: LogObject = self.objects.get(&log_name(chain - 1)).await?;
-                end = Some((chain - 1, object.chain, object.complete_at()));
+            (read, _) => read.map(Some),
+        }
+    }
+
+    async fn last_in(&self, folder: &str) -> Result<u64, BackupError> {
+        Ok(self.objects.list(folder).await?.iter().filter_map(|name| number_in(name)).max().unwrap_or(0))
+    }
+
+    /// Returns the place of the newest base among the losses, if it is lost.
+    async fn read_bases(&mut self, known: u64) -> Result<Option<usize>, BackupError> {
+        let mut lost = None;
+        for number in self.start.base.. {
+            let (object, place) = (base_name(number), self.losses().len());
+            let read = match self.objects.find_with_key::<Base>(&object).await.transpose() {
+                None if number > known => break,
+                read => read.unwrap_or(Err(BackupError::Missing { object })),
+            };
+            lost = Some(place);
+            if let Some((base, key)) = self.tolerate(read)? {
+                self.bases.insert(number, base);
+                self.base_keys.extend(key.map(|key| (number, key)));
+                lost = None;
             }
         }
-        Ok(periods)
+        Ok(lost)
+    }
+
+    async fn read_last_log(&mut self, known: u64) -> Result<(), BackupError> {
+        for number in known.max(1).. {
+            let (object, place) = (log_name(number), self.losses().len());
+            let read = match self.objects.find::<LogObject>(&object).await.transpose() {
+                None if number > known => break,
+                read => read.unwrap_or(Err(BackupError::Missing { object })),
+            };
+            match self.tolerate(read)? {
+                Some(object) => (self.last_log, self.lost_end) = (Some((number, object)), None),
+                None => self.lost_end = self.lost_end.or(Some(place)),
+            }
+        }
+        if self.last_log.is_none() {
+            self.last_log = self.log_before(known).await?;
+        }
+        Ok(())
+    }
+
+    /// The last readable log object with a lower number.
+    async fn log_before(&mut self, end: u64) -> Result<Option<(u64, LogObject)>, BackupError> {
+        for number in (self.start.log..end).rev() {
+            if let Some(object) = self.tolerate(self.objects.get(&log_name(number)).await)? {
+                return Ok(Some((number, object)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Walks back from chain to chain. Each ends just before the first object of the next.
+    async fn find_periods(&mut self) -> Result<(), BackupError> {
+        let end_of = |(number, object): &(u64, LogObject)| (*number, object.chain, object.complete_at());
+        let mut end = self.last_log.as_ref().map(end_of);
+        while let Some((last_log, chain, to)) = end {
+            let bases = self.bases.iter().filter(|(_, base)| base.chain == chain && base.last_log <= last_log);
+            let bases: Vec<u64> = bases.map(|(number, _)| *number).collect();
+            if let Some(first) = bases.first() {
+                self.periods.insert(0, Period { from: self.bases[first].from.min(to), to, bases, last_log });
+            }
+            end = self.log_before(chain).await?.as_ref().map(end_of);
+        }
+        Ok(())
+    }
+
+    /// The objects that [`salvage`](Self::salvage) has passed over.
+    #[doc(hidden)]
+    pub fn losses(&self) -> &[BackupError] {
+        self.losses.as_deref().unwrap_or_default()
+    }
+
+    /// The one among those because of which the last period may not be the end of what was shipped.
+    #[doc(hidden)]
+    pub fn lost_end(&self) -> Option<&BackupError> {
+        self.losses().get(self.lost_end?)
     }
 
     /// The [identity](crate::HostConfig::identity) of the cluster that was backed up.

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream::FuturesUnordered};
+use futures::{StreamExt as _, TryFutureExt as _, stream::FuturesUnordered};
 use tokio::{sync::watch, time::Instant};
 
 use super::{
@@ -185,11 +185,10 @@ impl<'a> LogTask<'a> {
         let Context { objects, progress, base, .. } = self.context;
         let (name, object) =
             (log_name(next.number), LogObject { chain: next.chain, groups: next.groups.clone(), chunks });
-        self.context.persist(|| objects.create(&name, &object)).await?;
-        let (base, base_chain) = *base.borrow();
-        let head = Head { base, log: next.number };
+        self.context.persist(|| objects.require_start().and_then(|()| objects.create(&name, &object))).await?;
+        let head = Head { base: base.borrow().0, log: next.number };
         self.context.persist(|| objects.replace(HEAD, &head)).await?;
-        if base_chain == next.chain && next.confirmed_at.is_some() {
+        if base.borrow().1 == next.chain && next.confirmed_at.is_some() {
             progress.send_replace(Progress { restorable_at: Some(next.complete_at()), is_current: true });
         }
         self.shipped.send_replace(next);

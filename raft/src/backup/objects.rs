@@ -42,6 +42,7 @@ pub const HEAD: &str = "head";
 pub const LOG: &str = "log";
 pub const BASES: &str = "bases";
 pub const SNAPSHOTS: &str = "snapshots";
+pub const VOLUMES: &str = "volumes";
 
 pub fn log_name(number: u64) -> String {
     format!("{LOG}/{number:012}")
@@ -56,7 +57,7 @@ pub fn piece_name(base: u64, attempt: u64, cell: CellId, piece: u32) -> String {
 }
 
 pub fn volume_name(hash: &VolumeHash) -> String {
-    format!("volumes/{}", blake3::Hash::from(*hash).to_hex())
+    format!("{VOLUMES}/{}", blake3::Hash::from(*hash).to_hex())
 }
 
 /// The number of a log object or base, or the base of a piece.
@@ -222,6 +223,12 @@ impl Objects {
 
     pub async fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, BackupError> {
         self.find(name).await?.ok_or_else(|| BackupError::Missing { object: name.into() })
+    }
+
+    /// Fails like an outage while `start` is gone, as under an unmounted share. Writing on would fill a useless place.
+    pub async fn require_start(&self) -> Result<(), BackupError> {
+        let found = self.store.get(START).await.map_err(failed(START))?;
+        found.map(drop).ok_or_else(|| failed(START)(io::Error::other("it has vanished, so nothing can be restored")))
     }
 
     /// Reads the log objects `first..=last` in order.

@@ -1,5 +1,7 @@
 //! Finds the cut for a time, and what happened after it.
 
+use std::collections::BTreeSet;
+
 use futures::TryStreamExt as _;
 
 use super::{
@@ -22,13 +24,15 @@ pub struct Restored<M: Machine> {
     pub latest: Option<Cut<M>>,
     /// Why the backup could not be read to its end. The cut is not affected.
     pub later_failure: Option<BackupError>,
+    /// Why newer bases were not used.
+    pub passed_over: Vec<BackupError>,
 }
 
 /// Restores the cells in memory, to the time `at` or else as far as the backup goes. `make` creates a cell's empty
 /// machine as the nodes do, and `observer` gets the commands after the cut.
 ///
 /// # Errors
-/// If the time is not restorable, or an object that it needs is missing or damaged.
+/// If the time is not restorable, or an object is missing or damaged for which no older base makes up.
 pub async fn restore<M: Machine>(
     catalog: &Catalog,
     at: Option<Stamp>,
@@ -37,35 +41,23 @@ pub async fn restore<M: Machine>(
 ) -> Result<Restored<M>, BackupError> {
     let periods = catalog.periods();
     let newest = periods.last().ok_or(BackupError::NoBase)?;
+    let is_usable =
+        |period: &Period, base: &u64| at.is_none_or(|at| (catalog.bases[base].from..=period.to).contains(&at));
+    let nth = periods.iter().rposition(|period| period.bases.iter().any(|base| is_usable(period, base)));
+    let nth = nth.ok_or(BackupError::NotRestorable { at: at.unwrap_or_default() })?;
+    let mut bases = periods[nth].bases.iter().rev().filter(|base| is_usable(&periods[nth], base));
+    let mut passed_over = Vec::new();
+    let (mut replay, next_log) = loop {
+        let Some(base) = bases.next() else { return Err(passed_over.remove(0)) };
+        match replay_until(catalog, &periods[nth], *base, at, &make).await {
+            Err(error) if error.is_loss() => passed_over.push(error),
+            replayed => break replayed?,
+        }
+    };
     let Some(at) = at else {
-        let base = *newest.bases.last().expect("a period has a base");
-        let mut replay = Replay::load(catalog, base, &make).await?;
-        let mut log = catalog.objects.log(catalog.bases[&base].first_log, newest.last_log);
-        while let Some((number, object)) = log.try_next().await? {
-            replay.push(number, object)?;
-            replay.advance(Stamp::MAX, None)?;
-        }
         replay.report_unapplied(&mut observer);
-        return Ok(Restored { cut: replay.into_cut()?, at: newest.to, latest: None, later_failure: None });
+        return Ok(Restored { cut: replay.into_cut()?, at: newest.to, latest: None, later_failure: None, passed_over });
     };
-    let base_for = |period: &Period| {
-        period.bases.iter().rfind(|base| (catalog.bases[*base].from..=period.to).contains(&at)).copied()
-    };
-    let found = periods.iter().enumerate().rev().find_map(|(nth, period)| Some((nth, base_for(period)?)));
-    let (nth, base) = found.ok_or(BackupError::NotRestorable { at })?;
-    let mut replay = Replay::load(catalog, base, &make).await?;
-    let mut log = catalog.objects.log(catalog.bases[&base].first_log, periods[nth].last_log);
-    let mut next_log = periods[nth].last_log + 1;
-    while let Some((number, object)) = log.try_next().await? {
-        let is_enough = object.complete_at() > at && number >= catalog.bases[&base].last_log;
-        replay.push(number, object)?;
-        replay.advance(at, None)?;
-        if is_enough {
-            next_log = number + 1;
-            break;
-        }
-    }
-    drop(log);
     let cut = replay.copy_cut()?;
     let mut later_failure =
         replay_rest(catalog, &mut replay, (next_log, periods[nth].last_log), &mut observer).await.err();
@@ -79,7 +71,41 @@ pub async fn restore<M: Machine>(
             Err(error) => later_failure = Some(error),
         }
     }
-    Ok(Restored { cut, at, latest, later_failure })
+    Ok(Restored { cut, at, latest, later_failure, passed_over })
+}
+
+/// Replays the log on one base, to the time `at` or the period's end. Also returns the number of the next log object.
+async fn replay_until<M: Machine>(
+    catalog: &Catalog,
+    period: &Period,
+    number: u64,
+    at: Option<Stamp>,
+    make: &impl Fn(CellId) -> M,
+) -> Result<(Replay<M>, u64), BackupError> {
+    let base = &catalog.bases[&number];
+    // The log gives the volumes that an older base lacks, so a loss among them is found while that can still help.
+    let oldest: BTreeSet<_> = catalog.bases[&period.bases[0]].volumes().collect();
+    for hash in base.volumes().filter(|hash| !oldest.contains(hash)) {
+        catalog.volume(hash).await?;
+    }
+    let mut replay = Replay::load(catalog, number, make).await?;
+    let mut log = catalog.objects.log(base.first_log, period.last_log);
+    let (mut next_log, mut reached) = (base.first_log, None);
+    while at.zip(reached).is_none_or(|(at, reached)| reached <= at) {
+        let (number, object) = match (log.try_next().await, reached) {
+            (Ok(Some(read)), _) => read,
+            (Ok(None), _) => break,
+            (Err(cause), Some(until)) if cause.is_loss() && at == Some(until) => break,
+            (Err(cause), Some(until)) if cause.is_loss() => {
+                return Err(BackupError::EndsEarly { until, cause: cause.into() });
+            }
+            (Err(error), _) => return Err(error),
+        };
+        (next_log, reached) = (number + 1, Some(object.complete_at()).filter(|_| number >= base.last_log));
+        replay.push(number, object)?;
+        replay.advance(at.unwrap_or(Stamp::MAX), None)?;
+    }
+    Ok((replay, next_log))
 }
 
 async fn replay_period<M: Machine>(

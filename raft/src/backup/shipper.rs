@@ -118,8 +118,10 @@ impl Shipper {
     pub async fn run(self) -> Result<Infallible, BackupError> {
         let Self { context, catalog } = self;
         let (shipped, follow) = watch::channel(Shipped::resume(&catalog));
-        let (log, base) = (LogTask::new(&context, shipped), BaseTask::new(&context, follow, &catalog));
+        let (log, mut base) = (LogTask::new(&context, shipped), BaseTask::new(&context, follow, &catalog));
         drop(catalog);
+        // Before any progress, so that a single run does not call an incomplete backup complete.
+        base.check_store().await;
         tokio::select! {
             biased;
             ended = log.run() => ended,

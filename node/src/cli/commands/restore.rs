@@ -2,7 +2,7 @@
 
 mod report;
 
-use std::{fs, path::Path};
+use std::{collections::BTreeSet, fs, path::Path};
 
 use clap::Args;
 use stakehold_actors::{
@@ -39,6 +39,7 @@ use crate::{
 
 /// The file in the new directory that says what was restored, and what must be reconciled.
 const REPORT_FILE: &str = "restore.json";
+const WARNINGS_MAX: usize = 20;
 
 /// Write the directories of a new cluster from a backup.
 ///
@@ -81,7 +82,7 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
         return Err("--renew is a flag of `stakehold init`.".into());
     }
     let keys = store.keys().await?;
-    let catalog = store.catalog_with(keys.clone()).await?;
+    let catalog = store.salvage(keys.clone()).await?;
     options.inherited_keys = ClusterKeys { keys, command: store.key_source().key_command };
     if ![init::CELLS, catalog.cells().count()].contains(&layout.cells) {
         return Err(format!("--cells: a restored cluster has the backup's {} cells.", catalog.cells().count()));
@@ -92,17 +93,28 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     // Before the replay, which can take long.
     init::check(&layout, &options)?;
 
+    if let Some(loss) = catalog.lost_end() {
+        let until = catalog.periods().last().map(|period| period.to);
+        if at.is_none() || at > until {
+            return Err(ends_early(&store, loss, until));
+        }
+    }
+
     let mut later = LaterActs::default();
     let restored = backup::restore(&catalog, at, machines_of(&catalog), |executed| later.observe(executed)).await;
-    let Restored { mut cut, at, latest, later_failure, .. } =
+    let Restored { mut cut, at, latest, later_failure, passed_over, .. } =
         restored.map_err(|error| explain(&store, &catalog, &error))?;
-    match &later_failure {
+    let later_failure = later_failure.as_ref().or(catalog.lost_end());
+    match later_failure {
         Some(error @ BackupError::Sealed { error: SealError::UnknownKey(_), .. }) => return Err(store.explain(error)),
         Some(error) if !ignore_later_damage => {
             return Err(format!("{} That is after --at; see --ignore-later-damage.", store.explain(error)));
         }
-        Some(error) => logging::print_error(&format!("Warning: {}", store.explain(error))),
-        None => {}
+        Some(_) | None => {}
+    }
+    let losses = catalog.losses().iter().chain(&passed_over).chain(later_failure);
+    for loss in losses.map(|loss| store.explain(loss)).collect::<BTreeSet<_>>().iter().take(WARNINGS_MAX) {
+        logging::print_error(&format!("Warning: {loss}"));
     }
     let (later, now) = (later.missing_from(&cut), SystemClock::default().now_ms());
     let hold = Hold { cluster: cluster_of(&catalog).to_string(), at };
@@ -134,9 +146,23 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
 }
 
 fn explain(store: &StoreArgs, catalog: &Catalog, error: &BackupError) -> String {
-    let BackupError::NotRestorable { at } = error else { return store.explain(error) };
+    let at = match error {
+        BackupError::NotRestorable { at } => at,
+        BackupError::EndsEarly { until, cause } => return ends_early(store, cause, Some(*until)),
+        _ => return store.explain(error),
+    };
     let periods: Vec<String> = catalog.periods().iter().map(describe_period).collect();
     format!("The backup cannot restore {}; it has {}.", show::time(*at), periods.join(", and "))
+}
+
+fn ends_early(store: &StoreArgs, loss: &BackupError, until: Option<u64>) -> String {
+    let left = until.map_or_else(
+        || "No point is left.".into(),
+        |until| {
+            format!("The latest point that is left is {}: give --at {until} --ignore-later-damage.", show::time(until))
+        },
+    );
+    format!("{} {left}", store.explain(loss))
 }
 
 async fn write_nodes(

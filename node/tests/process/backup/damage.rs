@@ -113,3 +113,68 @@ async fn a_shipper_outlasts_its_store_and_a_gap_and_pruning_keeps_the_rest() {
     let (site, _) = store.restore(1, &[]).await;
     assert_eq!(site.api(1).get("/v1/accounts/1").await["available"], 1_000_000_000 + 1_400);
 }
+
+/// Runs a shipper until it has two bases and a few seconds of log after them.
+async fn ship_two_bases(site: &Site, store: &Store, directory: &Path) {
+    open_account(&site.api(1), 1).await;
+    let shipper = store.ship(site, &["--base-every", "3s"]);
+    eventually("there is a second base", async || directory.join("bases/000002").exists()).await;
+    drop(shipper);
+    for reference in 0..3 {
+        deposit(site, reference).await;
+        sleep(Duration::from_millis(1_100)).await;
+        success(&mut store.shipper(site, &["--once"]));
+    }
+}
+
+#[tokio::test]
+async fn a_restore_does_without_a_lost_object_or_names_the_latest_point_that_is_left() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, site) = (Store::directory(directory.path()), Site::found(1).await);
+    ship_two_bases(&site, &store, directory.path()).await;
+    drop(site);
+    let names = objects(directory.path());
+    let last = |folder: &str, back: usize| {
+        names.iter().filter(|name| name.starts_with(folder)).nth_back(back).unwrap().as_str()
+    };
+    let restore = |flags: &[&str]| {
+        let target = tempfile::tempdir().unwrap();
+        let output =
+            store.command("restore --nodes 1 --json").arg("--dir").arg(target.path()).args(flags).output().unwrap();
+        let report = fs::read(target.path().join("restore.json")).ok();
+        (report, String::from_utf8(output.stderr).unwrap())
+    };
+    let whole = restore(&[]).0.unwrap();
+    for name in ["head", "bases/000001", last("bases/", 0), last("snapshots/", 0), last("log/", 0), last("log/", 1)] {
+        let (path, intact) = (directory.path().join(name), fs::read(directory.path().join(name)).unwrap());
+        fs::write(&path, &intact[1..]).unwrap();
+        let (mut report, said) = restore(&[]);
+        assert!(said.contains(&format!("`{name}`")), "{name}: {said}");
+        if name.starts_with("log/") {
+            assert_eq!(report, None);
+            report = restore(&["--at", said.split(' ').nth_back(1).unwrap(), "--ignore-later-damage"]).0;
+            assert!(report.is_some(), "{name}: {said}");
+        } else {
+            assert_eq!(report.as_ref(), Some(&whole), "{name}");
+        }
+        fs::write(&path, intact).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_shipper_replaces_a_lost_snapshot_and_stops_reporting_when_its_place_is_gone() {
+    let parent = tempfile::tempdir().unwrap();
+    let path = parent.path().join("backup");
+    let (store, site) = (Store::directory(&path), Site::found(1).await);
+    open_account(&site.api(1), 1).await;
+    success(&mut store.shipper(&site, &["--once"]));
+    fs::remove_dir_all(path.join("snapshots")).unwrap();
+    success(&mut store.shipper(&site, &["--once"]));
+    success(store.command("restore --nodes 1").arg("--dir").arg(parent.path().join("restored")));
+
+    let _shipper = store.ship(&site, &[]);
+    until_restorable(&site, 1).await;
+    fs::rename(&path, parent.path().join("moved")).unwrap();
+    let is_stale = async || site.api(1).get("/v1/cluster").await["backup"]["age_ms"].as_u64() > Some(4_000);
+    eventually("the point ages", is_stale).await;
+}

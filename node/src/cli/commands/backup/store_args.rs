@@ -65,6 +65,11 @@ impl StoreArgs {
         Catalog::open_sealed(self.open(false)?, sealer).await.map_err(|error| self.explain(&error))
     }
 
+    pub async fn salvage(&self, keys: Keyring) -> Result<Catalog, String> {
+        let sealer = Sealer::new(keys, Arc::new(SystemEntropy));
+        Catalog::salvage(self.open(false)?, sealer).await.map_err(|error| self.explain(&error))
+    }
+
     pub async fn verify(&self, catalog: &Catalog) -> Result<Verified, String> {
         let verified = backup::verify(catalog, machines_of(catalog), |mut cut| recovery::audit(&mut cut)).await;
         verified.map_err(|error| self.explain(&error))

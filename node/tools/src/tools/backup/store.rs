@@ -1,6 +1,6 @@
 //! The place of a backup: a directory, or a prefix in an S3-compatible bucket.
 
-use std::{fmt, io, path::PathBuf, sync::Arc, time::Duration};
+use std::{fmt, fs::File, io, path::PathBuf, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{TryStreamExt as _, future::BoxFuture};
@@ -18,6 +18,8 @@ use crate::{identity::pki, sys::files};
 /// Limit on one request. The largest objects have about 10 MB.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRIES: usize = 3;
+/// Locked during each creation in a directory without hard links.
+const CREATE_LOCK: &str = "create.lock";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Location {
@@ -79,7 +81,8 @@ impl Location {
                 Box::new(PrefixStore::new(builder.build().map_err(|error| failed(&error))?, prefix.as_str()))
             }
         };
-        Ok(Arc::new(Objects(objects)))
+        let lock = if let Self::Directory(path) = self { Some(path.join(CREATE_LOCK)) } else { None };
+        Ok(Arc::new(Objects(objects, lock)))
     }
 }
 
@@ -121,7 +124,20 @@ fn s3_builder(variables: impl Iterator<Item = (String, String)>, access: Access)
     Ok(builder)
 }
 
-struct Objects(Box<dyn ObjectStore>);
+/// For a directory, with the path of its [`CREATE_LOCK`].
+struct Objects(Box<dyn ObjectStore>, Option<PathBuf>);
+
+impl Objects {
+    /// A directory's atomic creation is a hard link, which many network shares lack.
+    async fn create_under_lock(&self, lock: &std::path::Path, name: &str, body: Bytes) -> io::Result<bool> {
+        let lock = File::options().create(true).append(true).open(lock)?;
+        lock.try_lock()?;
+        if self.get(name).await?.is_some() {
+            return Ok(false);
+        }
+        self.replace(name, body).await.map(|()| true)
+    }
+}
 
 impl Store for Objects {
     fn get<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Option<Bytes>>> {
@@ -135,9 +151,10 @@ impl Store for Objects {
 
     fn create<'a>(&'a self, name: &'a str, body: Bytes) -> BoxFuture<'a, io::Result<bool>> {
         Box::pin(async move {
-            match self.0.put_opts(&name.into(), body.into(), PutMode::Create.into()).await {
-                Err(Error::AlreadyExists { .. }) => Ok(false),
-                put => Ok(put.map(|_| true)?),
+            match (self.0.put_opts(&name.into(), body.clone().into(), PutMode::Create.into()).await, &self.1) {
+                (Err(Error::AlreadyExists { .. }), _) => Ok(false),
+                (Err(_), Some(lock)) => self.create_under_lock(lock, name, body).await,
+                (put, _) => Ok(put.map(|_| true)?),
             }
         })
     }
@@ -176,6 +193,20 @@ mod tests {
         {
             assert!(Location::parse(text).is_err(), "{text}");
         }
+    }
+
+    #[tokio::test]
+    async fn creation_without_hard_links_replaces_nothing_and_waits_for_another_writer() {
+        let dir = tempfile::tempdir().unwrap();
+        let (objects, lock) =
+            (Objects(Box::new(LocalFileSystem::new_with_prefix(&dir).unwrap()), None), dir.path().join(CREATE_LOCK));
+        for (body, is_new) in [("first", true), ("second", false)] {
+            assert_eq!(objects.create_under_lock(&lock, "log/1", body.into()).await.unwrap(), is_new);
+        }
+        assert_eq!(objects.get("log/1").await.unwrap().unwrap(), "first");
+        let other = File::open(&lock).unwrap();
+        other.lock().unwrap();
+        assert!(objects.create_under_lock(&lock, "log/2", "third".into()).await.is_err());
     }
 
     #[test]
