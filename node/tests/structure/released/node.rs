@@ -116,7 +116,8 @@ const _: () = {
     { use stakehold::protocol::json::protection::{Exclude, Exclusion, Limit, LimitChange, LimitEvent, PendingLimit,
         Protection, SetLimit, TimeOut}; }
     { use stakehold::protocol::json::sportsbook::{AllOdds, DerivedOdds, EachWayTerms, MarketOffer, Odds, Offer,
-        RunnerPrice, RunnerQuote, RunnerRisk, SetOdds, Sportsbook, SportsbookTerms, SportsbookTotals}; }
+        OfferWithheld, RaceKind, RunnerPrice, RunnerQuote, RunnerRisk, SetOdds, Sportsbook, SportsbookTerms,
+        SportsbookTotals, WithheldReason}; }
     { use stakehold::protocol::json::starting_prices::{RunnerStartingPrice, StartingPriceTerms, StartingPrices}; }
     { use stakehold::protocol::json::stats::{Activity, Stats}; }
     { use stakehold::protocol::json::streams::{FeedDelta, FeedImage, StreamHeartbeat, StreamItem, StreamTicket}; }
