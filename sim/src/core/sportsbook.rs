@@ -175,7 +175,7 @@ impl Run {
         let standard = (winners(market) == Some(1) && self.rng.percent(50))
             .then(|| *self.rng.pick(&[EachWay::STANDARD, EachWay::HANDICAP]));
         let event = cell.market(market).map_or(0, |market| market.definition().event.0);
-        let (each_way, keys) = (standard.or(each_way), [(85, format!("event-{event}-{market}")), (15, "team".into())]);
+        let (each_way, keys) = (standard.or(each_way), [(95, format!("event-{event}-{market}")), (10, "team".into())]);
         let related = keys.iter().filter(|(chance, _)| self.rng.percent(*chance));
         let related = related.filter_map(|(_, key)| Reference::new(key).ok()).collect();
         let [singles_limit, multiples_limit] = [(); 2].map(|()| Minor(*self.rng.pick(&[500, 50_000, 500_000])));
@@ -223,7 +223,7 @@ impl Run {
         if legs.is_empty() {
             return;
         }
-        let mut sizes: Vec<u8> = (1..=legs.len() as u8).filter(|_| self.rng.percent(40)).collect();
+        let mut sizes: Vec<u8> = (1..=legs.len() as u8).filter(|_| self.rng.percent(60)).collect();
         if sizes.is_empty() {
             sizes.push(legs.len() as u8);
         }
