@@ -40,7 +40,7 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Whether a customer may take money out of the wallet that nobody then pays.
+    /// Whether a customer may make a withdrawal that no provider or member of staff pays out.
     pub(crate) fn allows_unpaid_withdrawals(&self) -> bool {
         self.payments.is_none_or(|terms| terms.instant_withdrawals)
     }

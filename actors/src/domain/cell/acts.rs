@@ -36,7 +36,7 @@ impl Cell {
         }
         let scrutiny = self.scrutiny_of(ctx.stamp, given.actor, &given.command);
         if let Some(role) = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny)) {
-            // Its deed does not show the new names, so nobody could check the proposal.
+            // Its deed does not show the new names, so an approver could not check it.
             if matches!(given.command, Command::UpdateMarket { .. }) {
                 return Ok(Verdict::Forbidden);
             }

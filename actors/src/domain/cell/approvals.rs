@@ -98,7 +98,7 @@ impl Cell {
             Command::SetDiscount { account, discount_bp, .. } if is_staff => {
                 (*discount_bp > self.wallets.get(*account)?.discount_bp).then_some(Scrutiny::Always(Role::Payments))
             }
-            // Nobody can shorten these.
+            // These cannot be shortened.
             Command::Protect { account, change: change @ (TimeOut { .. } | Exclude { .. }) } if is_staff => {
                 self.wallets.get(*account).and(change.validate().ok()).map(|()| Scrutiny::Always(Role::Risk))
             }
@@ -158,7 +158,7 @@ impl Cell {
         Some(Scrutiny::Market(id, bets + self.ticket_risk_peak(id)))
     }
 
-    /// Whoever sets prices can give an accomplice all that the offer's limits allow, even with a true result.
+    /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
     fn scrutiny_of_book(&self, command: &BookCommand) -> Option<Scrutiny> {
         let within_limits = |market, offer: &Offer| {
             offer.validate().ok()?;

@@ -57,7 +57,7 @@ impl Cases {
         Ok(self.all.remove(&id))
     }
 
-    /// A case of whoever has filed the most, so that a flood displaces only itself. A dismissed hold goes last, because
+    /// A case of the busiest filer, so that a flood displaces only itself. A dismissed hold goes last, because
     /// a repeat of its finding would bring it back.
     fn least_needed(&self, now: Stamp) -> Option<&Case> {
         let mut filed: BTreeMap<Actor, usize> = BTreeMap::new();
