@@ -3,7 +3,7 @@
 //! An [`Engine`] is one Raft group on this node. It proposes encoded batches, applies committed ones to the replica and
 //! handles peers' RPCs. [`config`] explains the openraft settings.
 //!
-//! - Storage: [`log`], [`applier`], [`state`], [`body`], [`shipping`].
+//! - Storage: [`log`], [`applier`], [`state`], [`body`], [`shipping`], [`stored`].
 //! - Replication: [`network`], [`probe`], [`backlog`], [`transfer`], [`commit_lag`].
 //! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
 //! - Membership: [`founding`], [`members`], [`offspring`].
@@ -31,6 +31,7 @@ mod report;
 mod runtime;
 mod shipping;
 mod state;
+mod stored;
 mod transfer;
 mod types;
 
@@ -69,6 +70,7 @@ pub(crate) use network::Links;
 pub(crate) use offspring::{write_first_snapshot, write_seed_snapshot};
 pub(crate) use runtime::with_entropy;
 pub(crate) use state::{LogPosition, Shared, Watched, Watcher, panic_message};
+pub(crate) use stored::StoredLog;
 use types::{Outcome, Payload, Types};
 
 use crate::{

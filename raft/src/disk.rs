@@ -11,6 +11,7 @@ mod real;
 
 #[cfg(test)]
 mod tests;
+pub(crate) mod untouched;
 
 use std::{io, time::Duration};
 

@@ -40,6 +40,7 @@ mod seed;
 mod shipping;
 mod start;
 mod status;
+mod survivors;
 mod view;
 mod volumes;
 
@@ -78,6 +79,11 @@ use membership::{incarnation, rejoin};
 pub use requests::Replier;
 pub use seed::{SeedError, seed_node};
 pub use status::{CellStatus, Halted, HostStatus, LogStatus};
+#[doc(hidden)]
+pub use {
+    seed::{Volumes, seed_node_from},
+    survivors::{Remains, Survivors},
+};
 
 use crate::{
     archive::Archive,

@@ -12,6 +12,7 @@ pub mod clients;
 pub mod coverage;
 mod entry_text;
 pub mod node;
+mod provider;
 pub mod run;
 mod seam;
 mod timers;

@@ -168,6 +168,9 @@ pub const MARKS: &[Mark] = &[
 pub const ELASTIC_MARKS: &[Mark] = &[
     mark("cluster.change_refused", "The meta leader refuses a change of the members."),
     mark("cluster.peer_refused", "A node refuses a request from a removed node or an edge."),
+    mark("move.task_read", "A leader has read its group's move or split, and is about to take a step."),
+    mark("move.learner_added", "A leader has added the incoming replica as a learner."),
+    mark("move.voters_change", "A leader begins or completes a change of voters."),
     mark("move.waits_for_volumes", "A learner has caught up, but lacks archive volumes."),
     mark("move.promoted_beside_the_leader", "A leaving leader promotes its successor first."),
     mark("move.handed_over", "A leaving leader hands over to a replica that stays."),
@@ -175,6 +178,7 @@ pub const ELASTIC_MARKS: &[Mark] = &[
     mark("move.cancelled", "A leader ends a cancelled move."),
     mark("move.reported", "A leader reports the end of a move."),
     mark("move.replica_deleted", "A node deletes a replica that has moved away."),
+    mark("split.proposed", "A leader proposes to split cells off."),
     mark("split.done", "A replica creates the group that has split off, from its own state."),
     mark("split.skipped_by_a_snapshot", "A replica learns of a split from a snapshot, and starts the new group empty."),
     mark("split.snapshot_deferred", "A snapshot waits until the group that has split off is durable."),

@@ -41,9 +41,10 @@ use crate::{
 
 /// Everybody who sees violations: the invariants, rest, and those that are named for what they watch.
 #[rustfmt::skip]
-pub const ORACLES: [&str; 20] = [
+pub const ORACLES: [&str; 21] = [
     "I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "L1",
     "Disk", "Raft", "Reference", "Gateway", "Linearizability", "Feed", "Journal", "Backup", "Format", "Crash",
+    "Payments",
 ];
 
 /// Something that must never be, and was.

@@ -49,6 +49,12 @@ pub struct Setup {
     /// Whether a shipper backs the cluster up, and the backup is restored at rest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub backup: bool,
+    /// Whether further accounts pay in and out through a provider. A restored backup then runs against its books.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub payments: bool,
+    /// Of a hundred stages of a move or a split, so many bring a fault on the node that has reached them.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub aimed: u32,
     /// Whether disks and backups are encrypted. Each of a node's first starts adds a key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sealed: bool,
@@ -146,6 +152,9 @@ impl Setup {
         }
         if self.groups.is_some() && self.knows < GROUPS_FORMAT {
             return wrong(&format!("with `groups`, `knows` is at least {GROUPS_FORMAT}"));
+        }
+        if self.payments && (self.groups.is_none() || self.knows < format::NEWEST) {
+            return wrong(&format!("with `payments`, there are `groups`, and `knows` is {}", format::NEWEST));
         }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");

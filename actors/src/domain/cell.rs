@@ -1,7 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
-//! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`.
+//! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`, `lost_payments`.
 //! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
@@ -37,6 +37,7 @@ mod journal;
 mod ledger_log;
 mod lifecycle;
 mod logins;
+mod lost_payments;
 mod markets;
 mod order_details;
 mod orders;

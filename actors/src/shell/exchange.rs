@@ -23,7 +23,10 @@ use super::{
     leader::{self, Leaders},
     limits::Limits,
     query::{Queries, fan_out::FanOut, funds::await_credits},
-    replica::{ExchangeMachine, LocalCells, hold::Hold},
+    replica::{
+        ExchangeMachine, LocalCells,
+        hold::{Gap, Hold},
+    },
     router::{
         Router,
         call::{LocalHandler, route, route_because},
@@ -74,6 +77,7 @@ pub struct Exchange {
     stats: Stats,
     /// Whether customers may use [`Request::Withdraw`].
     instant_withdrawals: bool,
+    has_provider: bool,
     tracer: OnceLock<Arc<dyn Tracer>>,
 }
 
@@ -86,6 +90,7 @@ impl Exchange {
         let feeds = Arc::new(Feeds::new(router.clone()));
         let instant_withdrawals = limits.allows_unpaid_withdrawals()
             || limits.staff_payouts.is_some() && limits.payments.is_some_and(|terms| terms.withdrawals.is_none());
+        let has_provider = limits.payments.is_some();
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -105,6 +110,7 @@ impl Exchange {
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
             instant_withdrawals,
+            has_provider,
             tracer: OnceLock::new(),
             status: Status::new(router.clone(), replicas.clone()),
             router,
@@ -170,6 +176,12 @@ impl Exchange {
         }
         call.request.validate()?;
         if call.request.spec().guards.is_held_after_restore && self.hold().is_some() {
+            return Err(ApiError::Held);
+        }
+        // A lost account may have had that number, and the provider may have paid that withdrawal.
+        if matches!(call.request, Request::CreateAccount { .. } | Request::Payment(PaymentRequest::Review { .. }))
+            && self.awaits_reconciliation()
+        {
             return Err(ApiError::Held);
         }
         let fan_out = FanOut { router: &self.router, local: self, call };
@@ -370,6 +382,19 @@ impl Exchange {
         led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.unfinished_payments()))).collect()
     }
 
+    pub(super) fn now_ms(&self) -> Stamp {
+        self.router.now_ms()
+    }
+
+    pub(super) fn gap(&self) -> Option<Gap> {
+        self.router.host.cell(CellId::META)?.read(|replica| Gap::of(replica.machine().meta()))
+    }
+
+    fn awaits_reconciliation(&self) -> bool {
+        let is_open = |gap: Gap| !gap.is_reconciled && (gap.had_provider || self.has_provider);
+        self.gap().is_some_and(is_open) && self.hold().is_some()
+    }
+
     pub fn leads(&self, cell: CellId) -> bool {
         self.replicas.get(cell).is_some_and(|replica| replica.group.is_leader())
     }
@@ -538,6 +563,16 @@ impl Exchange {
     /// As for [`Self::change_meta`].
     pub async fn resume(&self) -> Result<(), ApiError> {
         self.auth.change_meta(Hold::end()).await.map(drop)
+    }
+
+    /// As [`resume`](Self::resume), unless the providers may have payments that the exchange has yet to book.
+    ///
+    /// # Errors
+    /// `Held` until a reconciliation is complete. Otherwise as for [`Self::change_meta`].
+    #[doc(hidden)]
+    pub async fn resume_if_reconciled(&self) -> Result<(), ApiError> {
+        self.auth.catch_up().await?;
+        if self.awaits_reconciliation() { Err(ApiError::Held) } else { self.resume().await }
     }
 
     /// Whether this node's replica of the meta cell is current. Until then, an unknown token may be valid.

@@ -4,7 +4,7 @@
 //!
 //! | Modules | Job |
 //! |---|---|
-//! | [`kernel`] | A node without its front ends, as the server and the simulator run it |
+//! | [`kernel`], [`payments`] | A node without its front ends, and its payment driver, as the server and the simulator run them |
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
 //! | [`attach`], [`recovery`] | Set up the components' state for each local replica, and a restored cluster's |
 //! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
@@ -27,6 +27,8 @@ mod journal;
 pub mod kernel;
 mod leader;
 mod limits;
+#[doc(hidden)]
+pub mod payments;
 mod query;
 pub mod recovery;
 mod replica;

@@ -53,6 +53,11 @@ fn revise() -> PaymentCommand {
     PaymentCommand::Revise { id: ID, seen, read: 1_000 }
 }
 
+fn adopt() -> PaymentCommand {
+    let PaymentCommand::Revise { id, seen, .. } = revise() else { unreachable!() };
+    PaymentCommand::Adopt(id, seen)
+}
+
 fn deposit() -> NewPayment {
     NewPayment {
         id: ID,
@@ -123,6 +128,7 @@ fn payments_keep_their_bytes() {
             "begin with": PaymentCommand::BeginWith(..) => begin_for_staff(),
             "revise": PaymentCommand::Revise { .. } => revise(),
             "by staff": PaymentCommand::ByStaff { .. } => claim(),
+            "adopt": PaymentCommand::Adopt(..) => adopt(),
         });
         lines.value("ends of a claim", &[StaffStep::Release, StaffStep::MarkPaid]);
         lines.value("refund reversal", &PaymentKind::RefundReversal);

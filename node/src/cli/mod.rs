@@ -30,6 +30,7 @@ use self::commands::{
     health::{self, HealthArgs},
     init::{self, InitCommand},
     keys::{self, KeysCommand},
+    recover_group::{self, RecoverGroupArgs},
     recover_token::{self, RecoverTokenArgs},
     replay::{self, ReplayArgs},
     report::{self, ReportArgs},
@@ -78,6 +79,7 @@ enum Command {
     #[command(subcommand)]
     Backup(BackupCommand),
     Restore(Box<RestoreArgs>),
+    RecoverGroup(Box<RecoverGroupArgs>),
     /// Manage the keys that encrypt data on disk and in backups, and create the ledger log's key.
     #[command(subcommand)]
     Keys(KeysCommand),
@@ -102,7 +104,7 @@ enum Command {
 const GROUPS: &groups::Groups = &[
     ("Run a cluster", &["dev", "init", "serve", "found", "health", "autoscale"]),
     ("Use a cluster", &["ctl", "sink"]),
-    ("Protect and recover data", &["backup", "restore", "keys", "recover-token"]),
+    ("Protect and recover data", &["backup", "restore", "recover-group", "keys", "recover-token"]),
     ("Check integrity", &["watch", "verify", "witness", "report"]),
     ("Test and measure", &["replay", "bench", "forecast"]),
     ("Shell", &["completions"]),
@@ -127,6 +129,7 @@ pub fn run() -> ExitCode {
         Command::Found(args) => on_runtime(found::run(args)),
         Command::RecoverToken(args) => on_runtime(recover_token::run(args)),
         Command::Backup(command) => on_runtime(backup::run(command)),
+        Command::RecoverGroup(args) => on_runtime(recover_group::run(*args)),
         Command::Restore(args) => on_runtime(restore::run(*args)),
         Command::Keys(command) => on_runtime(keys::run(command)),
         Command::Verify(command) => verify::run(&command),

@@ -113,7 +113,7 @@ const LAYERS: &[Layers] = &[
         within: "actors/src",
         parent: "crate::shell",
         rows: &[
-            &["kernel"],
+            &["kernel", "payments"],
             &["exchange"],
             &["attach", "recovery"],
             &["auth", "query", "audit", "feed", "journal", "status", "sportsbook"],

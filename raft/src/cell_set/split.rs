@@ -11,6 +11,7 @@ use super::{CellSet, FrozenCells};
 use crate::{
     ids::{CellId, RaftId},
     machine::Machine,
+    replica::Replica,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,6 +79,13 @@ impl<M: Machine> CellSet<M> {
     /// The state of the cells that left in a pending split.
     pub fn freeze_departed(&self, split: &Split) -> FrozenCells<M> {
         FrozenCells::of(split.cells.iter().map(|cell| &self.departed[cell]), split.cells.len() > 1, &[])
+    }
+
+    /// Takes out the cells whose split this replica has applied, each with that split.
+    pub fn take_departed(&mut self) -> Vec<(Split, Replica<M>)> {
+        let applied = self.pending.iter().filter(|pending| pending.has_state);
+        let cells = applied.flat_map(|pending| pending.split.cells.iter().map(move |cell| (&pending.split, cell)));
+        cells.filter_map(|(split, cell)| Some((split.clone(), self.departed.remove(cell)?))).collect()
     }
 
     pub fn complete_split(&mut self, group: CellId) {

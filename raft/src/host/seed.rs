@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
+
 use super::{HostConfig, SNAPSHOT_DIR, membership::notes, start::wal_config};
 use crate::{
     archive::Archive,
     backup::{BackupError, Catalog, Cut},
     cell_set::FrozenCells,
     consensus::write_seed_snapshot,
-    history::History,
+    history::{History, VolumeHash},
     ids::{CellId, RaftId},
     machine::Machine,
     replica::Replica,
@@ -27,6 +29,17 @@ pub enum SeedError {
     Disk(String),
 }
 
+/// Where the closed volumes of a cut are.
+pub trait Volumes {
+    fn read(&self, cell: CellId, number: u32, hash: &VolumeHash) -> impl Future<Output = Result<Bytes, SeedError>>;
+}
+
+impl Volumes for Catalog {
+    async fn read(&self, _: CellId, _: u32, hash: &VolumeHash) -> Result<Bytes, SeedError> {
+        Ok(self.volume(hash).await?)
+    }
+}
+
 /// Writes the replicas that `config` places on this node into its empty data directory. Every founder needs the same
 /// [drained](Cut::drain) cut, and must then start without a [founding permit](HostConfig::found).
 ///
@@ -40,6 +53,16 @@ pub async fn seed_node<M: Machine>(
     config: &HostConfig,
     cut: &Cut<M>,
     catalog: &Catalog,
+) -> Result<(), SeedError> {
+    seed_node_from(world, config, cut, catalog).await
+}
+
+/// As [`seed_node`], with any source of volumes.
+pub async fn seed_node_from<M: Machine>(
+    world: &World,
+    config: &HostConfig,
+    cut: &Cut<M>,
+    volumes: &impl Volumes,
 ) -> Result<(), SeedError> {
     assert!(cut.iter().all(|replica| replica.outbox_depths().next().is_none()), "the cut is not drained");
     let sealer = Sealer::new(config.keys.clone(), world.entropy.clone());
@@ -55,7 +78,7 @@ pub async fn seed_node<M: Machine>(
             let replicas: Vec<&Replica<M>> = plan.cells.iter().map(replica).collect();
             for replica in &replicas {
                 for history in replica.histories() {
-                    copy_volumes(replica.id(), history, catalog, &archive).await?;
+                    copy_volumes(replica.id(), history, volumes, &archive).await?;
                 }
             }
             let voters: BTreeSet<RaftId> = plan.voters.iter().map(|node| RaftId::new(*node, 0)).collect();
@@ -72,9 +95,9 @@ pub async fn seed_node<M: Machine>(
 }
 
 /// The volumes that the replay closed are still in memory, and are written with the snapshot.
-async fn copy_volumes(cell: CellId, history: &History, catalog: &Catalog, to: &Archive) -> Result<(), SeedError> {
+async fn copy_volumes(cell: CellId, history: &History, from: &impl Volumes, to: &Archive) -> Result<(), SeedError> {
     for (number, hash) in history.hashes().filter(|(number, _)| history.volume(*number).is_none()) {
-        to.write(cell.0, number, catalog.volume(&hash).await?).await.map_err(disk)?;
+        to.write(cell.0, number, from.read(cell, number, &hash).await?).await.map_err(disk)?;
     }
     Ok(())
 }

@@ -461,7 +461,8 @@ impl Life {
         let (exchange, left, clock) = (kernel.exchange.clone(), self.left.clone(), self.clock.clone());
         let _inside = runtime.enter();
         let serves = runtime.spawn(async move {
-            let outcome = exchange.call(Call { principal, request_id: attempt, good_until, request }).await;
+            let outcome = exchange.call_counted(Call { principal, request_id: attempt, good_until, request }).await;
+            let outcome = outcome.map(|(response, _)| response);
             lock(&left.answers).push(Answer { attempt, at: clock.now_us(), outcome });
         });
         Some(serves.abort_handle())

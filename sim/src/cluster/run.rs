@@ -4,7 +4,7 @@
 //! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
-//! - Elastic clusters: `members`, `operator`. Backups: `shipper`.
+//! - Elastic clusters: `members`, `operator`, `aimed`. Backups: `shipper`. Payments: `payers`.
 //! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `encryption`, `majority_loss`,
 //!   `missing_files`, `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
@@ -12,6 +12,7 @@
 //! - After the last fault: `l1_rest`, `journals`, `statuses`, `l1_work`.
 //! - Display: `dashboard`, `state`, [`entity`].
 
+mod aimed;
 mod allowed_exits;
 mod archives;
 mod arrivals;
@@ -35,6 +36,7 @@ mod members;
 mod missing_files;
 mod only_replica;
 mod operator;
+mod payers;
 mod sampling;
 mod service;
 mod shipper;
@@ -65,6 +67,7 @@ use super::{
     checks::{feeds::Feeds, requests::FINAL_AFTER_MS},
     clients::{Clients, Counts},
     node::{End, SimNode},
+    provider,
     seam::EVEN_PACE,
     watch::{Seen, Watch, violation_of},
     wires::Wires,
@@ -132,6 +135,9 @@ pub struct Run {
     operator: operator::Operator,
     /// `None` if the plan has no backup.
     shipping: Option<shipper::Shipping>,
+    aimed: aimed::Aimed,
+    /// `None` if the plan has no payments.
+    payers: Option<payers::Payers>,
     wires: Wires,
     clients: Clients,
     /// Until then nothing gets in the way of what is under way, in virtual microseconds.
@@ -237,6 +243,8 @@ impl Run {
             members: setup.founders.map(|_| members::Members::new(plan, config.topology())),
             operator: operator::Operator::default(),
             shipping: setup.backup.then(|| shipper::Shipping::new(setup.choices, setup.sealed)),
+            aimed: aimed::Aimed::default(),
+            payers: setup.payments.then(|| payers::Payers::new(setup.choices)),
             wires: Wires::new(setup.net, setup.choices, ids.iter().copied()),
             clients: Clients::new(plan),
             calm_until: plan.calm_until(),
@@ -302,6 +310,8 @@ impl Run {
         let now = self.now;
         self.watch.now_us.set(now);
         self.plan_steps();
+        self.aim_faults();
+        self.tend_restarts();
         self.tend_throttled();
         let due: Vec<NodeId> = self.restarts.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id).collect();
         for id in due {
@@ -337,6 +347,7 @@ impl Run {
             self.look_at_histories();
             self.tend_tokens();
             self.tend_theft();
+            self.tend_payers();
         }
         if look(READY_US) {
             self.look_at_readiness();
@@ -424,6 +435,7 @@ impl Run {
             calls_per_cell: self.setup.tuning.calls_per_cell,
             final_after_ms: Some(FINAL_AFTER_MS),
             journal_keep_ms: self.setup.tuning.journal.and_then(|journal| journal.keep_ms),
+            payments: self.setup.payments.then(provider::terms),
             ..Limits::default()
         };
         let usual = usual(&self.setup);

@@ -126,6 +126,8 @@ pub struct Watch {
     shed: RefCell<BTreeMap<NodeId, u64>>,
     /// Nodes that were ever sent a snapshot by a peer.
     sent_snapshots: RefCell<BTreeSet<NodeId>>,
+    /// The stages of moves and splits that nodes have reached since these were last taken.
+    stages: RefCell<Vec<(NodeId, &'static str)>>,
     /// When a cell has last refused something for want of room.
     refused_us: StdCell<u64>,
     /// The entry that a replica is applying: if that panics, this is why.
@@ -211,6 +213,7 @@ impl Watch {
             halting: RefCell::default(),
             shed: RefCell::default(),
             sent_snapshots: RefCell::default(),
+            stages: RefCell::default(),
             refused_us: StdCell::default(),
             applying: RefCell::default(),
             nonces: Default::default(),
@@ -343,6 +346,10 @@ impl Watch {
     pub fn has_shed(&self, node: NodeId, since_us: u64, request: &Request) -> bool {
         let again = self.shed.borrow().get(&node).is_some_and(|last| *last >= since_us);
         again || (self.refused_us.get() >= since_us && once(request) && commands_of(request).len() > 1)
+    }
+
+    pub(super) fn take_stages(&self) -> Vec<(NodeId, &'static str)> {
+        self.stages.take()
     }
 
     /// Whether a peer has ever sent this node a snapshot.

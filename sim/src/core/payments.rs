@@ -18,7 +18,7 @@ use stakehold_actors::domain::{
 };
 use stakehold_common::{
     fake_books::Books,
-    protocol::payments::generic::{Record, Status},
+    protocol::payments::generic::{Order, Record, Status},
 };
 use stakehold_raft::replica::{Item, Outcome};
 
@@ -67,7 +67,33 @@ impl Run {
             742..830 => self.pay_as_staff(),
             830..870 => self.read_deposit(),
             870..910 => self.fetch_revision(),
+            910..930 => self.adopt_payment(),
             _ => {}
+        }
+    }
+
+    /// Another life of the exchange has asked the provider for a payment, or a known one is adopted again.
+    fn adopt_payment(&mut self) {
+        let Some(PaymentView { id, flow, amount, currency, .. }) = self.any(&self.payments()) else { return };
+        if !self.has_safeguards(id.account) {
+            return;
+        }
+        let reference = PaymentId { random: self.rng.draw().into(), ..id }.to_string();
+        let record = match self.outside.books.get(&id.to_string()).filter(|_| self.rng.percent(30)).cloned() {
+            Some(known) => known,
+            None => {
+                let (account, currency) = (id.account.0, currency.to_string());
+                let books = &mut self.outside.books;
+                books.create(self.now, Order { reference: reference.clone(), flow, account, amount, currency });
+                let status = *self.rng.pick(&[Status::Pending, Status::Succeeded, Status::Succeeded, Status::Failed]);
+                books.end(self.now, &reference, status).expect("it was created")
+            }
+        };
+        let PaymentCommand::Observe(id, seen) = observe(record) else { unreachable!() };
+        if self.pay(PaymentCommand::Adopt(id, seen)) == Some(Verdict::Done) {
+            self.count("adopted");
+        } else {
+            self.outside.books.change(self.now, &reference, |record| record.status = Status::Returned);
         }
     }
 

@@ -1,9 +1,12 @@
 //! Checks one account's limits, time-outs, exclusions and holds against a [plain model](model). The account bets in
-//! another cell, messages and orders come late, and both cells crash.
+//! another cell, messages and orders come late, and both cells crash. It also buys [`tickets`] and pays in through a
+//! provider ([`deposits`]).
 //!
 //! These rules need months to pass, so they have cells and a random stream of their own.
 
+mod deposits;
 mod model;
+mod tickets;
 
 use std::collections::VecDeque;
 
@@ -13,6 +16,7 @@ use stakehold_actors::domain::{
     cell::views::Needed,
     command::{Admission, Command, CreditKind, Effect, Fund, Instruction, Message, Verdict},
     format,
+    payments::NewPayment,
     protection::{LimitKey, LimitKind, Period, ProtectionChange},
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Reference,
@@ -20,7 +24,7 @@ use stakehold_actors::domain::{
     },
 };
 use stakehold_raft::{
-    CellId, Cells,
+    CellId, Cells, Machine as _,
     ids::kind,
     machine::Stamp,
     replica::{Batch, Item, Origin, Outcome},
@@ -57,6 +61,9 @@ struct Run {
     /// The bar that the markets' cell has received.
     barred_until: Stamp,
     cases: Vec<(CaseId, u64)>,
+    /// Deposits that the provider has yet to end.
+    unpaid: Vec<NewPayment>,
+    tickets: Vec<tickets::Followed>,
 }
 
 /// The protection of this seed's episode.
@@ -85,6 +92,8 @@ impl Run {
             delayed: VecDeque::new(),
             barred_until: 0,
             cases: Vec::new(),
+            unpaid: Vec::new(),
+            tickets: Vec::new(),
         };
         for (cell, account) in [(WALLET, account), (MARKETS, maker)] {
             let (amount, reference) = (Minor(BALANCE), run.reference());
@@ -93,6 +102,7 @@ impl Run {
             run.command(cell, Command::Deposit { account, amount, reference })?;
             run.command(cell, Command::Raise { format: format::NEWEST })?;
         }
+        run.open_book()?;
         run.open_market()?;
         Ok(run)
     }
@@ -103,6 +113,7 @@ impl Run {
             1..5 => DAY_MS,
             _ => self.rng.below(3) * HOUR_MS / 2,
         };
+        self.fire_deadlines()?;
         match self.rng.below(100) {
             0..15 => self.change()?,
             15..25 => self.deposit()?,
@@ -111,6 +122,9 @@ impl Run {
             62..67 => self.case()?,
             67..72 => self.withdraw()?,
             72..74 => self.world.restart(*self.rng.pick(&[MARKETS, WALLET]))?,
+            74..84 => self.ticket()?,
+            84..90 => self.begin_deposit()?,
+            90..96 => self.end_deposit()?,
             _ => {}
         }
         for (from, to) in [(WALLET, MARKETS), (MARKETS, WALLET)] {
@@ -136,7 +150,16 @@ impl Run {
                 ensure!(!is_barred, "Reference", "{order:?} is accepted after the account was barred");
             }
         }
+        self.follow_tickets();
         Ok(if let Some(Outcome::Verdict(verdict)) = applied.outcomes.pop() { Some(verdict) } else { None })
+    }
+
+    /// Gives each of the wallet's deadlines an entry of its own, so that the model counts in the cell's order.
+    fn fire_deadlines(&mut self) -> Result<(), Violation> {
+        while self.world.books.cell(WALLET).next_deadline().is_some_and(|due| due <= self.now) {
+            self.commit(WALLET, Item::Tick)?;
+        }
+        Ok(())
     }
 
     fn command(&mut self, cell: CellId, command: Command) -> Result<Verdict, Violation> {
@@ -178,7 +201,8 @@ impl Run {
         }
         let taken = self.world.books.replica(to).acknowledgement(from).through;
         let delivery = self.world.books.replica(from).outgoing(to, taken, 1).expect("it is in flight");
-        self.commit(to, Item::Deliver(delivery)).map(|_| true)
+        self.commit(to, Item::Deliver(delivery))?;
+        self.fire_deadlines().map(|()| true)
     }
 
     fn change(&mut self) -> Result<(), Violation> {
@@ -199,7 +223,7 @@ impl Run {
     fn deposit(&mut self) -> Result<(), Violation> {
         let amount = 500 * self.rng.between(1, 3);
         let deposit = Command::Deposit { account: self.account, amount: Minor(amount), reference: self.reference() };
-        if self.expect(deposit, &self.model.refusals(self.now, &[LimitKind::Deposit], amount))? {
+        if self.expect(deposit, &self.deposit_refusals(amount))? {
             self.model.count(self.now, LimitKind::Deposit, amount);
         }
         Ok(())

@@ -19,6 +19,8 @@ pub struct Profile {
     pub founders: Option<u16>,
     /// See [`Setup::backup`].
     pub backup: bool,
+    /// Whether there are [payments](Setup::payments), [aimed faults](Setup::aimed), and rounds of rebuilds.
+    pub recovery: bool,
     pub cells: u16,
     /// See [`Setup::groups`]. A plan with fewer cells gets one group per cell.
     pub groups: Option<u16>,
@@ -169,7 +171,9 @@ impl Profile {
             nodes: self.nodes,
             founders: self.founders,
             backup: self.backup,
-            sealed: false,
+            payments: self.recovery,
+            aimed: if self.recovery { [0, 3, 10][(seed % 3) as usize] } else { 0 },
+            sealed: self.recovery && seed.is_multiple_of(4),
             cells: self.cells,
             groups: self.groups,
             clients: self.clients,

@@ -23,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 47] = [
+pub const SCENARIOS: [Scenario; 48] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -199,6 +199,11 @@ pub const SCENARIOS: [Scenario; 47] = [
         what: "an elastic swarm that is backed up throughout, and restored to random times",
         make: elastic::backup,
     },
+    Scenario {
+        name: "recovery",
+        what: "payments across a restore, rebuilds as fast as the manual allows, and faults aimed at moves and splits",
+        make: elastic::recovery,
+    },
 ];
 
 impl Scenario {
@@ -239,6 +244,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         nodes: 3,
         founders: None,
         backup: false,
+        recovery: false,
         cells: 4,
         groups: None,
         clients: 8,
@@ -315,6 +321,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         nodes: *rng.pick(&[3, 3, 3, 4, 5, 5, 7]),
         founders: None,
         backup: false,
+        recovery: false,
         // Rarely one: nothing travels between cells then, and that is where money is lost.
         cells: match rng.below(30) {
             0 => 1,

@@ -136,6 +136,8 @@ pub enum Need {
     Elastic,
     /// The cluster is backed up. The plan is that of the `backup` scenario.
     Backup,
+    /// The plan is that of the `recovery` scenario.
+    Recovery,
 }
 
 /// A mistake that is known.

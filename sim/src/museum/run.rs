@@ -197,7 +197,7 @@ pub fn plan(exhibit: &Exhibit, seed: u64) -> Plan {
     if exhibit.level == Level::Plan {
         return guard(exhibit);
     }
-    let own_scenarios = [(Need::Elastic, "elastic"), (Need::Backup, "backup")];
+    let own_scenarios = [(Need::Elastic, "elastic"), (Need::Backup, "backup"), (Need::Recovery, "recovery")];
     if let Some((_, name)) = own_scenarios.iter().find(|(need, _)| exhibit.needs.contains(need)) {
         return generate::plan(Scenario::named(name).expect("it is a scenario"), seed, &Wish::default());
     }

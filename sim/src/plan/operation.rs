@@ -29,6 +29,15 @@ pub enum Operation {
         zone: String,
     },
     Configure(SettingsChange),
+    /// Empties a node and starts it again. Like `Rotate`, it waits until the cluster is settled, and the next operation
+    /// waits until the node has caught up.
+    Rebuild {
+        node: u16,
+    },
+    /// Restarts a node, which gives it a new key in a sealed run.
+    Rotate {
+        node: u16,
+    },
 }
 
 impl Operation {
@@ -36,9 +45,12 @@ impl Operation {
     pub fn node(&self) -> Option<u16> {
         match *self {
             Self::Join { replaces, .. } => replaces,
-            Self::Drain { node } | Self::Undrain { node } | Self::Decommission { node } | Self::Zone { node, .. } => {
-                Some(node)
-            }
+            Self::Drain { node }
+            | Self::Undrain { node }
+            | Self::Decommission { node }
+            | Self::Zone { node, .. }
+            | Self::Rebuild { node }
+            | Self::Rotate { node } => Some(node),
             Self::Configure(_) => None,
         }
     }
@@ -55,6 +67,8 @@ impl fmt::Display for Operation {
             Self::Undrain { node } => write!(f, "undrains n{node}"),
             Self::Decommission { node } => write!(f, "decommissions n{node}"),
             Self::Zone { node, zone } => write!(f, "puts n{node} in the zone {zone}"),
+            Self::Rebuild { node } => write!(f, "rebuilds n{node}"),
+            Self::Rotate { node } => write!(f, "restarts n{node} with a new key"),
             Self::Configure(settings) => write!(f, "applies {settings:?}"),
         }
     }

@@ -23,10 +23,6 @@ use crate::domain::{
         admin::Direction,
         cases::{DAY_MS, Rule},
     },
-    retries::{
-        content::{ANY_CONTENT, content},
-        references::{Key, Known, Stored},
-    },
     types::{AccountId, Minor, Reference, Refusal},
 };
 
@@ -41,7 +37,10 @@ impl Cell {
         }
         let by_id = |id| self.payments.by_id(id).cloned().ok_or(Refusal::UnknownPayment);
         match command {
-            PaymentCommand::BeginWith(..) | PaymentCommand::Revise { .. } | PaymentCommand::ByStaff { .. }
+            PaymentCommand::BeginWith(..)
+            | PaymentCommand::Revise { .. }
+            | PaymentCommand::ByStaff { .. }
+            | PaymentCommand::Adopt(..)
                 if self.format < format::PAYMENT_SAFEGUARDS =>
             {
                 return Err(Refusal::WrongState);
@@ -60,6 +59,10 @@ impl Cell {
             }
             PaymentCommand::Send(id) => self.send_withdrawal(ctx, by_id(id)?)?,
             PaymentCommand::Observe(id, seen) => self.observe(ctx, &by_id(id)?, &seen)?,
+            PaymentCommand::Adopt(id, seen) => {
+                let payment = self.adopt_payment(ctx, id, &seen)?;
+                self.observe(ctx, &payment, &seen)?;
+            }
             PaymentCommand::Abandon(id) => {
                 let payment = by_id(id)?;
                 if (payment.call.flow, payment.status()) == (Flow::Deposit, PaymentStatus::Requested) {
@@ -261,36 +264,6 @@ impl Cell {
             }
             Flow::Withdrawal if self.cases.holds(now, account) => Err(Refusal::WithdrawalHeld),
             Flow::Withdrawal => self.admin.check_payment(now, account, Direction::Withdrawal),
-        }
-    }
-
-    /// After a restore, takes over the payments that the provider may know from the `latest` known state, without
-    /// their facts: the provider supplies those again. The old cluster may have rejected any unsent withdrawal, so each
-    /// needs a new approval.
-    pub(super) fn recover_payments(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
-        if let Some(latest) = latest {
-            self.recover_staff_payouts(ctx, latest);
-        }
-        for later in latest.into_iter().flat_map(|cell| cell.payments.all()).filter(|later| !later.is_by_staff()) {
-            let NewPayment { id, flow, amount, ref reference, .. } = later.call;
-            let Some(wallet) = self.wallets.get(id.account) else { continue };
-            if later.provider_id.is_none() && (later.sent.is_none() || later.facts.failed) {
-                continue;
-            }
-            let (key, receipt) =
-                (Key::wallet(id.account, reference), Stored::Wallet { amount, available: wallet.available() });
-            if self.lookup_call(key, ANY_CONTENT) == Known::New {
-                self.remember_call(key, content(&Call::Pay(flow, amount)), &receipt);
-            }
-            let own = self.payments.by_id(id).cloned();
-            let own = own.unwrap_or_else(|| self.payments.draft(ctx.stamp, self.head.id, later.call.clone()));
-            if own.provider_id.is_none() {
-                self.store_payment(ctx, Payment { sent: later.sent, provider_id: later.provider_id.clone(), ..own });
-            }
-        }
-        let unsent = self.payments.unfinished().filter(|own| own.call.flow == Flow::Withdrawal && own.sent.is_none());
-        for payment in unsent.cloned().collect::<Vec<_>>() {
-            self.store_payment(ctx, Payment { awaits_approval: true, ..payment });
         }
     }
 

@@ -213,6 +213,13 @@ impl Auth {
         Ok(())
     }
 
+    /// Waits until the local replica has every change that the meta cell has committed.
+    pub async fn catch_up(&self) -> Result<(), ApiError> {
+        let good_until = self.router.default_deadline();
+        let caught_up = pin!(self.catch_up_with_meta(good_until));
+        timer::timeout(self.router.time_until(good_until), caught_up).await.ok().flatten().ok_or(ApiError::Unavailable)
+    }
+
     /// Makes one attempt, and returns whether it succeeded.
     async fn renew_token_lease(&self, lease: Duration) -> bool {
         let expiry = self.lease.expiry_after(lease);

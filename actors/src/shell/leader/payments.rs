@@ -183,6 +183,10 @@ impl Direct for PaymentCommand {
                 formats::require(replica, PAYMENT_SAFEGUARDS, "A refund that has failed").await?;
                 (*id, false)
             }
+            Self::Adopt(id, _) => {
+                formats::require(replica, PAYMENT_SAFEGUARDS, "A payment that a restore has lost").await?;
+                (*id, false)
+            }
             Self::Begin(_) | Self::BeginWith(..) | Self::Review { .. } | Self::ByStaff { .. } => {
                 return Err(Refusal::WrongState.into());
             }

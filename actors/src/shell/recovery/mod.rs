@@ -17,7 +17,10 @@ use stakehold_raft::{
 pub use self::later::{Act, LaterAct, LaterActs};
 use super::{
     auth::{TOKENS, ticket_key},
-    replica::{ExchangeMachine, hold::Hold},
+    replica::{
+        ExchangeMachine,
+        hold::{Gap, Hold},
+    },
 };
 use crate::{
     api::Principal,
@@ -49,6 +52,7 @@ pub fn prepare(
     forget: &[&str],
 ) -> Result<Prepared, String> {
     let mut prepared = Prepared::default();
+    let had_provider = [Some(&*cut), latest].into_iter().flatten().flat_map(cells).any(Cell::has_used_provider);
     cut.change(now, |id, stamp, machine, out| {
         let latest = latest.and_then(|latest| latest.get(id)).map(|replica| replica.machine());
         if let WithMeta::Cell(cell) = machine {
@@ -61,8 +65,11 @@ pub fn prepare(
         }
         let (meta, revoked) = without_revoked(machine.meta(), latest.map(WithMeta::meta), forget);
         prepared.tokens_revoked = revoked;
+        let since = Gap::of(&meta).map_or(hold.at, |earlier| earlier.since.min(hold.at));
         *machine = WithMeta::Meta(meta);
-        machine.apply(stamp, MetaOr::Meta(hold.begin()), &mut Out::new([].into()));
+        for command in [hold.begin(), Gap { since, had_provider, is_reconciled: false }.put()] {
+            machine.apply(stamp, MetaOr::Meta(command), &mut Out::new([].into()));
+        }
     });
     audit(cut).map(|()| prepared)
 }
@@ -85,12 +92,15 @@ fn without_revoked(meta: &Meta, latest: Option<&Meta>, forget: &[&str]) -> (Meta
 /// Names the sum that is not zero.
 pub fn audit(cut: &mut Cut<ExchangeMachine>) -> Result<(), String> {
     cut.drain()?;
-    let cells = || cut.iter().filter(|replica| replica.id() != CellId::META).map(|replica| replica.machine().cell());
-    if let Some(cell) = cells().find(|cell| cell.totals().sum() != 0) {
+    if let Some(cell) = cells(cut).find(|cell| cell.totals().sum() != 0) {
         return Err(format!("I1: the books of {} add up to {}", cell.id(), cell.totals().sum()));
     }
-    match cells().map(Cell::totals).map(|totals| totals.transit).sum::<i128>() {
+    match cells(cut).map(Cell::totals).map(|totals| totals.transit).sum::<i128>() {
         0 => Ok(()),
         transit => Err(format!("I1: {transit} is in transit, and no message carries it")),
     }
+}
+
+fn cells(cut: &Cut<ExchangeMachine>) -> impl Iterator<Item = &Cell> {
+    cut.iter().filter(|replica| replica.id() != CellId::META).map(|replica| replica.machine().cell())
 }

@@ -76,7 +76,8 @@ function reviewButtons(payment, done) {
 function outcome({ reconciliation: run }) {
   if (!run) return empty("This node has not reconciled since it started. The leader of cell 0 does so every hour.");
   const differences = run.only_at_provider + run.only_at_exchange + run.mismatched;
-  const compared = `${dateTime(run.started)}: ${plural(run.compared, "record")} compared`;
+  const booked = run.booked ? `${plural(run.booked, "payment")} booked after the restore, ` : "";
+  const compared = `${dateTime(run.started)}: ${booked}${plural(run.compared, "record")} compared`;
   return h("div", "stack pad",
     run.finished == null ? notice(`${compared} so far.`)
       : run.error ? notice(`${compared}, and then it stopped. ${run.error}`, "bad")

@@ -27,6 +27,7 @@ interface PaymentReconciliation {
   started: number;
   finished: number | null;
   compared: number;
+  booked: number;
   only_at_provider: number;
   only_at_exchange: number;
   mismatched: number;

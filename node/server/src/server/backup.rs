@@ -53,8 +53,8 @@ impl BackupSource for Backup {
         self.kernel.exchange.hold().map(|hold| RestoreHold { cluster: hold.cluster, restored_to: hold.at })
     }
 
-    fn resume(&self) -> BoxFuture<'static, Result<(), ApiError>> {
+    fn resume(&self, force: bool) -> BoxFuture<'static, Result<(), ApiError>> {
         let exchange = self.kernel.exchange.clone();
-        hop::call(async move { exchange.resume().await })
+        hop::call(async move { if force { exchange.resume().await } else { exchange.resume_if_reconciled().await } })
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! An orchestrator cannot hand out a permit safely, because it would hand it out again for a wiped volume. Here each
 //! node asks all founders itself, over the mesh, and founds only if none of them has data. All nodes check before any
-//! founds, since the first ones would otherwise have data when the last ones ask.
+//! founds, since the first ones would otherwise have data when the last ones ask. In between a node does
+//! not ask to rejoin, since the first ones would take it in under an incarnation that its founding then falls behind.
 
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -75,6 +76,9 @@ impl Founder for NodeFounder {
             }
             let is_empty = with_data.is_empty() && silent.is_empty();
             *this.prepared_at.lock().unwrap_or_else(PoisonError::into_inner) = is_empty.then(Instant::now);
+            if !this.restart.is_cancelled() {
+                this.cluster.host().pause_rejoining(if is_empty { PREPARED_FOR } else { Duration::ZERO });
+            }
             let (cluster, node) = (this.founding.cluster.to_string(), this.cluster.host().node().0);
             FoundingState { cluster, node, founders, with_data, silent }
         })
@@ -90,6 +94,7 @@ impl Founder for NodeFounder {
             }
             // A node that has begun to receive entries goes on rejoining.
             if this.needs_permit && this.cluster.host().replicas().all(|replica| replica.status().last_log == 0) {
+                this.cluster.host().pause_rejoining(PREPARED_FOR);
                 this.restart.cancel();
             }
             Ok(())

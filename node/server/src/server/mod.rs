@@ -6,7 +6,7 @@
 //! - [`mesh`]: the QUIC transport between nodes.
 //! - [`admission`]: joins, and contact between members that the mesh does not connect.
 //! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
-//! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data.
+//! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data, and reads a stopped one's.
 //! - [`ledger_log`]: builds, signs and serves the Merkle trees over the journals.
 //! - [`payments`]: calls the payment providers, follows their webhooks, and reconciles.
 //! - [`founder`]: serves `stakehold found`.

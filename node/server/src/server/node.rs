@@ -462,7 +462,7 @@ fn http_tls(credentials: &Credentials) -> Result<Arc<rustls::ServerConfig>, Star
 }
 
 /// Loads the keys, and checks them against the data directory's identity.
-async fn encryption_keys(config: &Config) -> Result<Keyring, StartError> {
+pub(super) async fn encryption_keys(config: &Config) -> Result<Keyring, StartError> {
     let keys = key_source::load_for_node(config).await.map_err(StartError::Keys)?;
     identity::check_key(&config.data, &keys)?;
     Ok(keys)

@@ -11,6 +11,7 @@ pub(crate) mod found;
 pub mod health;
 pub mod init;
 pub(crate) mod keys;
+pub(crate) mod recover_group;
 pub(crate) mod recover_token;
 pub mod replay;
 pub(crate) mod report;

@@ -2,5 +2,7 @@
 
 mod continuous;
 mod damage;
+mod lost_majority;
+mod payouts;
 mod point_in_time;
 mod s3;

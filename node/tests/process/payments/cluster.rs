@@ -248,3 +248,16 @@ async fn without_a_provider_staff_see_a_withdrawal_and_one_of_them_pays_it() {
     assert_eq!(acts["acts"][0]["deed"]["action"], "mark_withdrawal_paid");
     assert_eq!(customer.post(&format!("{ME}/payments/withdrawals"), json!({"amount": 1})).await["by_staff"], true);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payout_that_is_paid_after_it_came_back_holds_the_account() {
+    let site = Site::start(1).await;
+    site.deposit(1_000).await;
+    let withdrawal = site.withdraw(1_000).await;
+    site.await_status(&withdrawal, "PAID").await;
+    for (status, cases) in [(Status::Returned, 0), (Status::Succeeded, 1)] {
+        site.provider.with_books(|books, now| books.change(now, id(&withdrawal), |record| record.status = status));
+        assert_eq!(site.reconcile().await["mismatched"], cases);
+        assert_eq!(site.cases().await.iter().filter(|case| case["held"] == true).count(), cases);
+    }
+}

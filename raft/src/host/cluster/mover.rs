@@ -79,6 +79,7 @@ impl<M: Machine> Mover<'_, M> {
         let Some(plan) = topology.groups.get(&self.group.id()) else { return Ok("done".into()) };
         let Some(task) = &plan.task else { return Ok("done".into()) };
         let members = &self.basis.members;
+        reached!("move.task_read");
         if members.configs.len() > 1 {
             reached!("move.joint_change_resumed");
             return self.change_voters(members.target()).await;
@@ -106,6 +107,7 @@ impl<M: Machine> Mover<'_, M> {
         match done {
             Some(split) => self.report(task, split.voters).await,
             None => {
+                reached!("split.proposed");
                 self.group.propose_split(cells).await;
                 Ok("splitting".into())
             }
@@ -136,6 +138,7 @@ impl<M: Machine> Mover<'_, M> {
             let is_replaced = |old: &&RaftId| nodes_of(&incoming).contains(&old.node()) && !incoming.contains(old);
             let replaced = members.learners.iter().filter(is_replaced).copied().collect();
             self.engine.change_learners(&self.basis, incoming, replaced).await?;
+            reached!("move.learner_added");
             return Ok("adding a learner".into());
         }
         for new in &incoming {
@@ -187,6 +190,7 @@ impl<M: Machine> Mover<'_, M> {
     /// A leader that is not among `voters` hands over instead, and leaves the change to its successor.
     async fn change_voters(&self, voters: BTreeSet<RaftId>) -> Stage {
         if voters.contains(&self.group.raft_id) {
+            reached!("move.voters_change");
             self.engine.change_voters(&self.basis, voters, self.group.id() == CellId::META).await?;
             return Ok("changing the voters".into());
         }

@@ -61,12 +61,14 @@ impl<M: Machine> Cluster<M> {
     pub(super) fn report(&self) -> NodeReport {
         let (host, state) = (&self.host, self.state());
         let second = unix_seconds(&*host.world.clock);
-        let mut replicas = BTreeMap::new();
+        let (mut replicas, topology) = (BTreeMap::new(), host.topology());
+        let has_task = |id| topology.groups.get(id).is_some_and(|plan| plan.task.is_some());
         // An incarnation is not offered within its second: after a wipe in that second, it would be chosen again.
         for (id, group) in host.local().groups.iter().filter(|(_, group)| group.raft_id.incarnation() != second) {
             if state.withheld.contains(id) || group.is_halted() {
                 continue;
             }
+            let is_settled = group.is_voter() && group.engine().is_some_and(|engine| engine.members().settled);
             let report = ReplicaReport {
                 id: group.raft_id,
                 leads: group.is_leader(),
@@ -75,11 +77,16 @@ impl<M: Machine> Cluster<M> {
                 has_volumes: group.cells().all(|cell| host.missing_volume(cell).is_none()),
                 items_per_s: state.load.items_per_s.get(id).copied().unwrap_or(0),
                 avoids_hand_over: state.load.avoid_hand_over.contains(id),
-                stage: state.stages.get(id).cloned(),
+                stage: state
+                    .stages
+                    .get(id)
+                    .filter(|_| has_task(id))
+                    .cloned()
+                    .or_else(|| (!is_settled).then(|| "changing members".into())),
             };
             replicas.insert(*id, report);
         }
-        let (version, busy_percent) = (host.topology().version, state.load.busy_percent);
+        let (version, busy_percent) = (topology.version, state.load.busy_percent);
         NodeReport { version, can_sign: self.config.can_sign, busy_percent, replicas }
     }
 }

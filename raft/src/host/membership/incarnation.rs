@@ -81,7 +81,8 @@ pub(in crate::host) async fn settle(
     let was_cleared = world.disk.len(&cleared_file()).await.is_ok();
     refuse_half_a_directory(&recovered, snapshots, was_cleared)?;
     // A founding permit applies only to an empty directory.
-    let founding = found && recovered.is_empty();
+    let is_empty = recovered.is_empty();
+    let founding = found && is_empty;
     let mut start_states = BTreeMap::new();
     let mut notes = Vec::new();
     let mut useless = Vec::new();
@@ -113,7 +114,11 @@ pub(in crate::host) async fn settle(
                 return Err(HostError::OnlyReplica { cell, why: why.clone() });
             }
             reached!("rejoin.new_incarnation");
-            tracing::error!(%cell, incarnation, why, "the replica lost its data and comes back as a new incarnation");
+            if is_empty {
+                tracing::info!(%cell, incarnation, "the replica starts empty, as a new incarnation");
+            } else {
+                tracing::error!(%cell, incarnation, why, "the replica lost its data and comes back as a new incarnation");
+            }
             useless.push(cell.0);
             notes.push((cell.0, true, Some(incarnation)));
         } else if new {
@@ -210,7 +215,7 @@ async fn write(wal: &Wal, notes: Vec<(u16, bool, Option<u32>)>) -> Result<(), Ho
     Ok(())
 }
 
-fn noted(state: &GroupState) -> Result<u32, ()> {
+pub(in crate::host) fn noted(state: &GroupState) -> Result<u32, ()> {
     match state.notes.get(INCARNATION) {
         Some(value) => value[..].try_into().map(u32::from_le_bytes).map_err(|_| ()),
         None => Ok(0),

@@ -88,6 +88,8 @@ struct Inner {
     asking: BTreeMap<(CellId, NodeId), (RaftId, Instant)>,
     /// Cells in which this node is replacing a replica.
     in_flight: BTreeSet<CellId>,
+    /// See [`Host::pause_rejoining`].
+    paused_until: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -105,7 +107,7 @@ impl Rejoins {
 
     /// Records that a local replica lost its data and restarts as `new`.
     pub fn lost(&self, cell: CellId, new: RaftId, why: String) {
-        let stage = format!("the replica of cell {cell} lost its data and is rebuilt as {new}");
+        let stage = format!("the replica of cell {cell} has no data and is rebuilt as {new}");
         self.lock().here.insert(cell, Rebuilding { why: Some(why), stage });
     }
 
@@ -170,7 +172,7 @@ fn list(nodes: &BTreeSet<NodeId>, last: &str) -> String {
 
 fn no_quorum(cell: CellId, lost: &BTreeSet<NodeId>) -> String {
     format!(
-        "cell {cell} has no quorum without the replicas on {}, which lost their data: restore the disk of {} as it was last (an earlier copy lacks what was acknowledged since); until then the cell stands still, and what the others hold is untouched",
+        "cell {cell} has no quorum without the replicas on {}, which lost their data: restore the disk of {} as it was last (an earlier copy lacks what was acknowledged since), or else use `stakehold recover-group`; until then the cell stands still, and what the others hold is untouched",
         list(lost, "and"),
         list(lost, "or"),
     )
@@ -214,6 +216,13 @@ impl<M: Machine> Host<M> {
             }
         }
         notices
+    }
+
+    /// Sends no join request for this long. A node that may yet become a founder must not make a later incarnation
+    /// known, or its peers would ignore the founder for good.
+    #[doc(hidden)]
+    pub fn pause_rejoining(&self, time: Duration) {
+        self.rejoins.lock().paused_until = Some(Instant::now() + time);
     }
 
     /// Handles a peer's join request.
@@ -318,8 +327,9 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Raf
             timer::sleep(JOIN_INTERVAL).await;
             continue;
         }
+        let is_paused = host.rejoins.lock().paused_until.is_some_and(|until| Instant::now() < until);
         // Wait out the incarnation's second, so that two wipes within it cannot join under the same id.
-        if unix_seconds(&*host.world.clock) != me.incarnation() {
+        if !is_paused && unix_seconds(&*host.world.clock) != me.incarnation() {
             let lost = !members.voters().contains(&me);
             let replies = ask_all(&host, cell, Join { id: me, lost }).await;
             if replies.values().any(|reply| reply.knows_leader(me.node())) {
@@ -412,6 +422,11 @@ fn notice<M: Machine>(
         .copied()
         .filter(|node| *node == me.node() || replies.get(node) == Some(&Reply::LostToo))
         .collect();
+    if lost == replicas {
+        return Some(format!(
+            "cell {cell} has no quorum, and no replica has data: a new cluster waits for `stakehold found`, and one that has run needs its disks or a restore"
+        ));
+    }
     if replicas.len() - lost.len() <= replicas.len() / 2 {
         return Some(no_quorum(cell, &lost));
     }

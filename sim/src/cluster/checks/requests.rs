@@ -36,7 +36,7 @@ use super::{
 };
 use crate::{
     books::{Books, Entry},
-    cluster::seam::EPOCH_MS,
+    cluster::{provider::is_payer, seam::EPOCH_MS},
     oracles::Violation,
     table::Table,
 };
@@ -498,6 +498,9 @@ impl Asked {
             // What nodes say themselves.
             let themselves = match command {
                 Command::Marker { .. } | Command::Raise { .. } => true,
+                // The payers' calls are not the plan's, and have an oracle of their own.
+                Command::Payment(command) => is_payer(command.account()),
+                Command::CreateAccount { account, .. } if is_payer(*account) => true,
                 Command::TrimJournal { before } => {
                     let now = entry.stamp.max(EPOCH_MS + now_us / 1_000);
                     self.journal_keep_ms.is_some_and(|keep_ms| before + keep_ms <= now)

@@ -39,6 +39,14 @@ impl Run {
         }
     }
 
+    /// Injects a fault that follows from the run, and is not a step of the plan.
+    pub(super) fn inject(&mut self, fault: &Fault) {
+        self.faults += 1;
+        self.before_fault(fault);
+        self.watch.note("fault", None, &[], || format!("{fault:?}"));
+        self.fault(fault);
+    }
+
     pub(super) fn fault(&mut self, fault: &Fault) {
         let now = self.now;
         match *fault {

@@ -22,7 +22,7 @@ use stakehold_raft::{
 
 use super::{Run, TOKEN_HASH, l1_work::STAGE_US, majority_loss};
 use crate::{
-    cluster::{EPOCH_MS, checks::requests::FINAL_AFTER_MS, node::SimNode},
+    cluster::{EPOCH_MS, checks::requests::FINAL_AFTER_MS, node::SimNode, provider::is_payer},
     generate::SHORT_STATEMENT,
     oracles::Violation,
     plan::{Fault, PlannedCall},
@@ -167,7 +167,12 @@ impl Run {
             }
             return false;
         }
-        match self.unrest().or_else(|| self.check_journals()).or_else(|| self.check_backup()) {
+        match self
+            .check_payments()
+            .or_else(|| self.unrest())
+            .or_else(|| self.check_journals())
+            .or_else(|| self.check_backup())
+        {
             // Whoever follows is told of the last change in one of the next windows.
             None if self.audited.len() == self.nodes.len() && !self.all_told() && !over => false,
             None if self.audited.len() < self.nodes.len() => {
@@ -407,8 +412,9 @@ impl Run {
         let Some(id) = self.nodes.keys().copied().find(|id| !self.audited.contains(id)) else { return };
         self.audited.insert(id);
         self.rest_until = self.rest_until.max(self.now + AUDIT_US);
-        let accounts: Vec<AccountId> =
+        let mut accounts: Vec<AccountId> =
             self.watch.books(|books| books.cells.all().flat_map(|cell| books.cell(cell).accounts()).collect());
+        accounts.retain(|account| !is_payer(*account));
         let account = accounts.get(id.0 as usize * 7 % accounts.len().max(1)).copied();
         // On a thin link a long one would hold up the status that is asked for beside it.
         let is_short = self.setup.thinned.is_some() || self.setup.net.kb_per_s.is_some();

@@ -169,12 +169,21 @@ impl Run {
 
     /// Whether the cluster can spare the node's disk. If so, the node counts as a victim from now on.
     fn choose_victim(&mut self, id: NodeId) -> bool {
-        // Without its data, a lone founder knows of no peer and refuses to start.
-        let is_lone_founder = self.founders() == 1 && id == NodeId(1);
         let mut others = self.members.iter().flat_map(|members| &members.victims).filter(|other| **other != id);
-        let can_spare = !is_lone_founder && self.is_replicated() && others.all(|other| self.has_recovered(*other));
+        let can_spare = self.may_rebuild(id) && others.all(|other| self.has_recovered(*other));
         drop(others);
-        self.members.as_mut().filter(|_| can_spare).map(|members| members.victims.insert(id)).is_some()
+        can_spare.then(|| self.note_victim(id)).is_some()
+    }
+
+    /// Without its data, a lone founder knows of no peer and refuses to start.
+    pub(super) fn may_rebuild(&self, id: NodeId) -> bool {
+        (self.founders() > 1 || id != NodeId(1)) && self.is_replicated()
+    }
+
+    pub(super) fn note_victim(&mut self, id: NodeId) {
+        if let Some(members) = &mut self.members {
+            members.victims.insert(id);
+        }
     }
 
     /// Whether every voter on the node is a running replica with all its volumes.

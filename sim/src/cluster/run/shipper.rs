@@ -2,10 +2,11 @@
 //!
 //! The shipper runs as a task of some node, so it is paused and killed with that node, and then continues on another.
 //! Its calls reach every running node, whatever the links between the nodes. [`store`] adds the store's faults, and
-//! [`restores`] has the checks.
+//! [`restores`] has the checks. With payments, [`successor`] runs each restored exchange.
 
 mod restores;
 mod store;
+mod successor;
 
 use std::{
     sync::{Arc, Mutex, atomic::Ordering},
@@ -151,8 +152,9 @@ impl Run {
     pub(super) fn check_backup(&mut self) -> Option<String> {
         let shipping = self.shipping.as_mut()?;
         let restorable_at = *lock(&shipping.restorable_at);
+        let provider = self.payers.as_ref().map(|payers| &*payers.provider);
         let checked = self.watch.books(|books| {
-            shipping.committed.check(self.now, restorable_at, books, &shipping.store.objects, &self.setup)
+            shipping.committed.check(self.now, restorable_at, books, (&shipping.store.objects, provider), &self.setup)
         });
         match checked {
             Ok(is_done) => (!is_done).then(|| "the backup has not caught up".into()),

@@ -229,13 +229,20 @@ impl Watch {
         did: &Applied<Cell>,
     ) -> Result<(), Violation> {
         let (books, now_us) = (&committed.books, self.now_us.get());
+        // Four eyes are off, so an act has the effect of its command. The cells' own simulation checks approvals.
+        let bare = |item: &Item<Command>| match item {
+            Item::Command(Command::By(act)) => Item::Command(act.command.clone()),
+            item => item.clone(),
+        };
+        let has_acts = batch.items.iter().any(|item| matches!(item, Item::Command(Command::By(_))));
+        let items = has_acts.then(|| Vec::from_iter(batch.items.iter().map(bare)));
         let entry = Entry {
             cell,
             term,
             index,
             stamp: books.replica(cell).stamp(),
             acks: &batch.acks,
-            items: &batch.items,
+            items: items.as_deref().unwrap_or(&batch.items),
             outcomes: &did.outcomes,
             effects: &did.effects,
         };

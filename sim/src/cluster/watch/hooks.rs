@@ -52,6 +52,9 @@ impl Hooks for Watch {
             ("wal.room_again", Some(node)) => {
                 self.full.borrow_mut().remove(&node);
             }
+            (_, Some(node)) if name.starts_with("move.") || name.starts_with("split.") => {
+                self.stages.borrow_mut().push((node, name));
+            }
             _ => {}
         }
         *self.marks.borrow_mut().entry(name).or_default() += 1;

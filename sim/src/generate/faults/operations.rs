@@ -68,6 +68,13 @@ impl Schedule<'_> {
         let (node, size) = (*self.rng.pick(&self.storage), self.storage.len());
         let can_join = self.last_id < self.profile.nodes;
         let unchanged = SettingsChange::default();
+        if self.profile.recovery && size >= 3 && self.rng.percent(25) {
+            let is_rebuild = self.rng.percent(80);
+            for node in self.storage.clone() {
+                self.operate(ms, if is_rebuild { Operation::Rebuild { node } } else { Operation::Rotate { node } });
+            }
+            return;
+        }
         match self.rng.below(if can_join && size < 3 { 9 } else { 22 }) {
             0..=6 if can_join && size < 5 => self.join(ms, NodeRole::Storage, None),
             7..=8 if can_join => self.replace(ms, node),
@@ -78,7 +85,7 @@ impl Schedule<'_> {
                 self.operate(later, Operation::Undrain { node });
             }
             12..=13 => {
-                let replicas = Some(*self.rng.pick(&[1, 3, 3, 5, 5]));
+                let replicas = Some(*self.rng.pick(&[1, 3, 3, 5, 5][usize::from(self.profile.recovery)..]));
                 self.configure(ms, SettingsChange { replicas, ..unchanged });
             }
             14 => {

@@ -39,3 +39,11 @@ pub(super) fn backup(rng: &mut Rng) -> Profile {
     let profile = elastic(rng);
     Profile { backup: true, until_ms: 14_000, ..profile }
 }
+
+/// Only the operator destroys data, so that the manual's gates alone must keep every quorum.
+pub(super) fn recovery(rng: &mut Rng) -> Profile {
+    let mut profile = elastic(rng);
+    profile.faults.retain(|kind| !kind.destroys());
+    (profile.decaying, profile.fault_rate, profile.rate) = (0, profile.fault_rate / 4, profile.rate.min(20));
+    Profile { backup: true, recovery: true, groups: profile.groups.or(Some(1)), ..profile }
+}

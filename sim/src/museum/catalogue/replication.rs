@@ -355,4 +355,10 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A restore applies a delivery whose sender has not produced the messages by the cut." },
     Exhibit { name: "restore.acknowledgement_before_its_receiver", layer: "consensus", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
         what: "A restore applies an acknowledgement whose receiver has not taken the messages in by the cut." },
+    Exhibit { name: "gate.passes_in_a_joint_membership", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Recovery],
+        what: "A rebuilt node says that it has caught up while its old incarnation still votes, and the next one is emptied." },
+    Exhibit { name: "restore.later_payments_not_booked", layer: "gateway", level: Cluster, oracle: "Payments", also: &[], needs: &[Recovery],
+        what: "Reconciliation leaves the payouts that a restore has lost in the wallets, and they are paid again." },
+    Exhibit { name: "restore.resumed_before_reconciling", layer: "gateway", level: Cluster, oracle: "Payments", also: &[], needs: &[Recovery],
+        what: "A restored exchange resumes although its payments are not reconciled." },
 ];

@@ -44,6 +44,22 @@ pub(super) struct Payment {
 }
 
 impl Payment {
+    fn new(now: Stamp, call: NewPayment) -> Self {
+        Self {
+            call,
+            created: now,
+            awaits_approval: false,
+            sent: None,
+            dropped: false,
+            seen: vec![],
+            is_revised: false,
+            updated: now,
+            by_staff: false,
+            claim: None,
+            is_marked_paid: false,
+        }
+    }
+
     fn status(&self) -> Status {
         let any = |fact: fn(&Observation) -> bool| self.seen.iter().any(fact);
         let (completed, failed) = (any(|seen| seen.facts.completed), self.dropped || any(|seen| seen.facts.failed));
@@ -108,7 +124,10 @@ impl Cell {
     pub(super) fn payment(&mut self, command: &PaymentCommand) -> Result<Verdict, Refusal> {
         let is_newer = matches!(
             command,
-            PaymentCommand::BeginWith(..) | PaymentCommand::Revise { .. } | PaymentCommand::ByStaff { .. }
+            PaymentCommand::BeginWith(..)
+                | PaymentCommand::Revise { .. }
+                | PaymentCommand::ByStaff { .. }
+                | PaymentCommand::Adopt(..)
         );
         if self.format < if is_newer { SAFEGUARDS } else { PAYMENTS } {
             return Err(Refusal::WrongState);
@@ -120,6 +139,7 @@ impl Cell {
             PaymentCommand::Review { account, payment, .. } | PaymentCommand::ByStaff { account, payment, .. } => (0
                 ..self.payments.len())
                 .find(|at| self.number(*at) == *payment && self.payments[*at].call.id.account == *account),
+            PaymentCommand::Adopt(id, seen) => Some(self.adopt(*id, seen)?),
             PaymentCommand::Send(id)
             | PaymentCommand::Observe(id, _)
             | PaymentCommand::Revise { id, .. }
@@ -213,19 +233,7 @@ impl Cell {
         let is_large = today().map(Payment::withdrawn).sum::<i64>() + amount > call.approve_above.0;
         let is_unplayed = available - amount < self.unplayed.get(&account).copied().unwrap_or(0);
         let awaits_approval = call.flow == Flow::Withdrawal && (is_large || handling.approve_unplayed && is_unplayed);
-        self.payments.push(Payment {
-            call: call.clone(),
-            created: now,
-            awaits_approval,
-            sent: None,
-            dropped: false,
-            seen: vec![],
-            is_revised: false,
-            updated: now,
-            by_staff: handling.by_staff,
-            claim: None,
-            is_marked_paid: false,
-        });
+        self.payments.push(Payment { awaits_approval, by_staff: handling.by_staff, ..Payment::new(now, call.clone()) });
         let wallet = self.wallet(account)?;
         if call.flow == Flow::Withdrawal {
             wallet.take(amount)?;
@@ -233,6 +241,26 @@ impl Cell {
         }
         let (reference, available) = (call.reference.clone(), Minor(wallet.available));
         Ok(Verdict::Wallet(WalletReceipt { account, reference, amount: call.amount, available }))
+    }
+
+    /// The position of a payment that the provider has. The workload adopts none of an account that does not exist.
+    fn adopt(&mut self, id: PaymentId, seen: &Observation) -> Result<usize, Refusal> {
+        if let Some(at) = self.payments.iter().position(|payment| payment.call.id == id) {
+            return Ok(at);
+        }
+        let (now, &Observation { flow, amount, provider, currency, .. }) = (self.stamp, seen);
+        let reference = Reference::new(&id.to_string()).expect("an id is a valid reference");
+        let wallet = self.wallet(id.account)?;
+        if wallet.available.max(wallet.owed) + amount.0 > MAX_BALANCE {
+            return Err(Refusal::InvalidAmount);
+        }
+        if flow == Flow::Withdrawal {
+            wallet.collect(amount.0);
+            wallet.note(now, "withdraw", amount.0, None, Some(&reference));
+        }
+        let call = NewPayment { id, flow, amount, reference, provider, currency, approve_above: Minor::ZERO };
+        self.payments.push(Payment { sent: (flow == Flow::Withdrawal).then_some(now), ..Payment::new(now, call) });
+        Ok(self.payments.len() - 1)
     }
 
     fn changed(&mut self, mut payment: Payment, command: &PaymentCommand) -> Result<Payment, Refusal> {
@@ -261,7 +289,7 @@ impl Cell {
                     payment.sent = Some(self.stamp);
                 }
             }
-            PaymentCommand::Observe(_, seen) => {
+            PaymentCommand::Observe(_, seen) | PaymentCommand::Adopt(_, seen) => {
                 if payment.matches(seen) && !payment.is_revised && !payment.seen.contains(seen) {
                     payment.seen.push(seen.clone());
                 }

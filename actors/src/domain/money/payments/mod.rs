@@ -199,6 +199,10 @@ pub enum PaymentCommand {
     /// Only the claim's holder, or the operator, may end a claim.
     #[doc(hidden)]
     ByStaff { account: AccountId, payment: PaymentNumber, actor: Actor, step: StaffStep },
+    /// As `Observe`, but first stores the payment if a restore has lost it. A withdrawal's money leaves the wallet, as
+    /// debt if need be. If the account is lost too, it is created and blocked, so that its number is not used again.
+    #[doc(hidden)]
+    Adopt(PaymentId, Observation),
 }
 
 impl PaymentCommand {
@@ -210,6 +214,7 @@ impl PaymentCommand {
             | Self::Revise { id, .. }
             | Self::Send(id)
             | Self::Observe(id, _)
+            | Self::Adopt(id, _)
             | Self::Abandon(id)
             | Self::Missing(id) => id.account,
         }

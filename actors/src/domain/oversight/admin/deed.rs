@@ -191,6 +191,7 @@ impl Deed {
             PaymentCommand::Send(_)
             | PaymentCommand::Revise { .. }
             | PaymentCommand::Observe(..)
+            | PaymentCommand::Adopt(..)
             | PaymentCommand::Abandon(_)
             | PaymentCommand::Missing(_) => return None,
         };

@@ -33,6 +33,9 @@ pub struct RestoreHold {
 pub struct Resume {
     /// The id of the cluster that was backed up. Naming it confirms that it has stopped for good.
     pub stopped: String,
+    /// Resume although the payments are not reconciled. A withdrawal may then be paid twice.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -172,7 +172,10 @@ pub struct PaymentReconciliation {
     pub days: u32,
     /// Records that were read from the providers.
     pub compared: u64,
-    /// Payments that only a provider knows. The first 100 each have a case.
+    /// Payments that a restore had lost, and that are now booked.
+    #[serde(default)]
+    pub booked: u64,
+    /// Payments that only a provider knows. The first 100 have a case, and so has every payout of an account.
     pub only_at_provider: u64,
     /// Payments that their provider does not know. Each has a case.
     pub only_at_exchange: u64,

@@ -37,7 +37,7 @@ impl BackupSource for FakeBackup {
         (!*self.is_resumed.lock().unwrap()).then(|| RestoreHold { cluster: OLD_CLUSTER.into(), restored_to: 7 })
     }
 
-    fn resume(&self) -> BoxFuture<'static, Result<(), ApiError>> {
+    fn resume(&self, _: bool) -> BoxFuture<'static, Result<(), ApiError>> {
         *self.is_resumed.lock().unwrap() = true;
         Box::pin(ready(Ok(())))
     }

@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 use hyper::StatusCode;
+use stakehold_actors::api::ApiError;
 
 use super::{input::Input, reply::Reply, routes::BackupRoute};
 use crate::{
-    frontend::service::Api,
+    frontend::service::{Api, payments::RECONCILE_DAYS},
     protocol::{
         json::{
             Empty,
@@ -34,7 +35,7 @@ pub(super) async fn serve(api: &Api, route: BackupRoute, input: &Input<'_>) -> R
         }
         BackupRoute::Forget => backup.report(None).await?,
         BackupRoute::Resume => {
-            let (Resume { stopped }, hold) = (input.json()?, backup.hold());
+            let (Resume { stopped, force }, hold) = (input.json()?, backup.hold());
             if let Some(hold) = &hold {
                 if !stopped.trim().eq_ignore_ascii_case(&hold.cluster) {
                     return Err(Problem::invalid(format!(
@@ -42,11 +43,29 @@ pub(super) async fn serve(api: &Api, route: BackupRoute, input: &Input<'_>) -> R
                         hold.cluster
                     )));
                 }
-                backup.resume().await?;
-                tracing::warn!(stopped = hold.cluster, "the operator has resumed the restored exchange");
+                resume(api, force).await?;
+                tracing::warn!(stopped = hold.cluster, force, "the operator has resumed the restored exchange");
             }
             return Ok(Reply::json(200, &Resumed { was_held: hold.is_some() }));
         }
     }
     Ok(Reply::json(200, &Empty {}))
+}
+
+/// Reconciles first, since the old cluster may have paid more before it was stopped.
+async fn resume(api: &Api, force: bool) -> Result<(), Problem> {
+    let run = match api.payments().filter(|_| !force) {
+        Some(payments) => Some(payments.reconcile(RECONCILE_DAYS).await),
+        None => None,
+    };
+    match api.backup()?.resume(force).await {
+        Err(ApiError::Held) => {}
+        outcome => return Ok(outcome?),
+    }
+    let cause = match run {
+        None => "The old cluster used a payment provider, and this node has none in its settings.".into(),
+        Some(run) => run.error.unwrap_or("`stakehold ctl payments reconcile` waits for the run that has begun.".into()),
+    };
+    let message = format!("The payments are not reconciled, so a withdrawal could be paid twice. {cause}");
+    Err(Problem::new(StatusCode::CONFLICT, "PAYMENTS_NOT_RECONCILED", message))
 }

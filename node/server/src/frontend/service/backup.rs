@@ -22,7 +22,8 @@ pub(crate) trait BackupSource: Send + Sync + 'static {
 
     fn hold(&self) -> Option<RestoreHold>;
 
-    fn resume(&self) -> BoxFuture<'static, Result<(), ApiError>>;
+    /// Without `force`, fails with `Held` until the payments are reconciled.
+    fn resume(&self, force: bool) -> BoxFuture<'static, Result<(), ApiError>>;
 }
 
 impl Api {

@@ -13,9 +13,8 @@ use reqwest::{
     header::{AUTHORIZATION, HeaderMap, HeaderValue},
 };
 use serde::de::DeserializeOwned;
-use stakehold_actors::domain::payments::Provider;
+use stakehold_actors::{domain::payments::Provider, shell::payments::Error};
 
-use super::Error;
 use crate::{
     config::payments::Endpoint,
     identity::{key_file, pki},

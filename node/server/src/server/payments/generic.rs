@@ -3,11 +3,13 @@
 use reqwest::{Method, header::CONTENT_TYPE};
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use stakehold_actors::domain::payments::PaymentView;
+use stakehold_actors::{
+    domain::payments::{PaymentView, Provider},
+    shell::payments::{Answer, Client, Error, Listed, Seen},
+};
 
 use super::{
-    Error,
-    adapter::{Adapter, Answer, Listed, Seen},
+    Adapter,
     connection::{Connection, NOT_FOUND, REJECTED},
 };
 use crate::protocol::{
@@ -38,12 +40,22 @@ impl Adapter for Generic {
         &self.0
     }
 
-    fn key(&self, payment: &PaymentView) -> Option<String> {
-        Some(payment.id.to_string())
-    }
-
     fn hint(&self, body: &[u8]) -> serde_json::Result<Option<String>> {
         serde_json::from_slice(body).map(|webhook: Webhook| webhook.data.reference)
+    }
+}
+
+impl Client for Generic {
+    fn provider(&self) -> Provider {
+        self.0.provider
+    }
+
+    fn error(&self, predicate: &str) -> Error {
+        self.0.error(predicate)
+    }
+
+    fn key(&self, payment: &PaymentView) -> Option<String> {
+        Some(payment.id.to_string())
     }
 
     fn create<'a>(&'a self, payment: &'a PaymentView) -> Answer<'a, Option<Seen>> {

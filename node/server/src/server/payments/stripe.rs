@@ -8,15 +8,17 @@ use serde::{
     de::{DeserializeOwned, IgnoredAny},
 };
 use serde_json::Value;
-use stakehold_actors::domain::{
-    decimals::Decimals,
-    payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
-    types::Minor,
+use stakehold_actors::{
+    domain::{
+        decimals::Decimals,
+        payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
+        types::Minor,
+    },
+    shell::payments::{Answer, Client, Error, Listed, Seen},
 };
 
 use super::{
-    Error,
-    adapter::{Adapter, Answer, Listed, Seen},
+    Adapter,
     connection::{Connection, NOT_FOUND, REJECTED},
 };
 
@@ -224,12 +226,22 @@ impl Adapter for Stripe {
         &self.0
     }
 
-    fn key(&self, payment: &PaymentView) -> Option<String> {
-        payment.provider_id.clone()
-    }
-
     fn hint(&self, body: &[u8]) -> serde_json::Result<Option<String>> {
         serde_json::from_slice(body).map(|event: Event| event.intent().map(String::from))
+    }
+}
+
+impl Client for Stripe {
+    fn provider(&self) -> Provider {
+        self.0.provider
+    }
+
+    fn error(&self, predicate: &str) -> Error {
+        self.0.error(predicate)
+    }
+
+    fn key(&self, payment: &PaymentView) -> Option<String> {
+        payment.provider_id.clone()
     }
 
     fn create<'a>(&'a self, payment: &'a PaymentView) -> Answer<'a, Option<Seen>> {

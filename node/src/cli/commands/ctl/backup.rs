@@ -13,8 +13,8 @@ use crate::{
     },
 };
 
-pub(super) async fn resume(session: &Session<'_>, stopped: String) -> Result<Output, ClientError> {
-    let body = json::bytes(&Resume { stopped });
+pub(super) async fn resume(session: &Session<'_>, stopped: String, force: bool) -> Result<Output, ClientError> {
+    let body = json::bytes(&Resume { stopped, force });
     let resumed: Resumed =
         rest::read(&session.writer().exchange(Method::POST, "/v1/cluster/resume", body.into()).await?)?;
     let text = if resumed.was_held {

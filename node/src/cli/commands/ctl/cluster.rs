@@ -61,6 +61,9 @@ pub enum ClusterCommand {
         /// The id of the cluster that was backed up. Naming it confirms that it has stopped for good.
         #[arg(long, value_name = "OLD_ID")]
         stopped: String,
+        /// Resume although the payments are not reconciled. A withdrawal may then be paid twice.
+        #[arg(long)]
+        force: bool,
     },
     /// Forget the last restorable point, which ends its alert. For backups that have ended on purpose.
     ForgetBackup,
@@ -82,7 +85,7 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
         ClusterCommand::StartNode { node } => dev_nodes::run(session, node, "start").await,
         ClusterCommand::Set(args) => args.run(session).await,
         ClusterCommand::Moves(args) => args.run(session).await,
-        ClusterCommand::Resume { stopped } => backup::resume(session, stopped).await,
+        ClusterCommand::Resume { stopped, force } => backup::resume(session, stopped, force).await,
         ClusterCommand::ForgetBackup => backup::forget(session).await,
     }
 }

@@ -200,6 +200,7 @@ async fn reconcile(session: &Session<'_>, days: Option<u32>) -> Result<Output, C
     let mut text = show::facts(&show::known([
         ("Days", Some(report.days.to_string())),
         ("Records compared", Some(report.compared.to_string())),
+        ("Booked after the restore", (report.booked > 0).then(|| report.booked.to_string())),
         ("Only at a provider", Some(report.only_at_provider.to_string())),
         ("Only at the exchange", Some(report.only_at_exchange.to_string())),
         ("Mismatched", Some(report.mismatched.to_string())),

@@ -46,7 +46,7 @@ pub fn confirm(target: &Target, yes: bool, stdin_is_data: bool) -> Result<(), St
     }
 }
 
-fn ask(terminal: impl BufRead) -> Result<(), String> {
+pub fn ask(terminal: impl BufRead) -> Result<(), String> {
     eprint!("Continue? [y/N] ");
     let mut answer = String::new();
     let read = terminal.take(ANSWER_BYTES_MAX).read_line(&mut answer);

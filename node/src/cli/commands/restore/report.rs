@@ -9,16 +9,17 @@ use stakehold_actors::{
     },
 };
 
-use super::REPORT_FILE;
 use crate::cli::commands::{
     ctl::show,
     init::{InitArgs, NewCluster},
 };
 
+/// The file in the new directory that says what was restored, and what must be reconciled.
+pub const REPORT_FILE: &str = "restore.json";
 /// Later acts in the text. The file has all.
 const ACTS_SHOWN: usize = 20;
 
-pub(super) struct Report {
+pub struct Report {
     pub hold: Hold,
     pub prepared: Prepared,
     pub later: Vec<LaterAct>,
@@ -48,7 +49,7 @@ impl Report {
         cluster
     }
 
-    pub fn text(&self, layout: &InitArgs, made: &NewCluster) -> String {
+    pub(super) fn text(&self, layout: &InitArgs, made: &NewCluster) -> String {
         let (dir, cells, Hold { cluster, at }) = (layout.dir.display(), &self.prepared.cells, &self.hold);
         let changes = show::facts(&[
             ("Markets suspended", cells.suspended.len().to_string()),
@@ -69,7 +70,7 @@ impl Report {
         let first = made.founding.members.first().map_or("", |member| member.http.as_str());
         format!(
             "Cluster {cluster} is restored to {}, as cluster {}.\n\n{changes}\n{later}\
-             {dir}/{REPORT_FILE} has the details. What happened after {} is not in the backup.\n\n\
+             {dir}/{REPORT_FILE} has the details. What happened after {} may be missing.\n\n\
              Operator token (shown only now; keep it safe):\n  {token}\n\nStart each node:\n{}\n\
              Stop the old cluster for good, reconcile the payments, and then:\n  \
              export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={token}\n  \

@@ -16,9 +16,10 @@ use stakehold_raft::{
     seal::Sealer,
 };
 
+use super::successor::Successor;
 use crate::{
     books::Books,
-    cluster::{EPOCH_MS, node::tuned_cell},
+    cluster::{EPOCH_MS, node::tuned_cell, provider::SimProvider},
     oracles::{Violation, ensure},
     plan::Setup,
     rng::{self, Rng},
@@ -69,7 +70,7 @@ impl Committed {
         now_us: u64,
         restorable_at: Option<Stamp>,
         books: &Books,
-        store: &Arc<MemoryStore>,
+        (store, provider): (&Arc<MemoryStore>, Option<&SimProvider>),
         setup: &Setup,
     ) -> Result<bool, Violation> {
         if self.is_checked {
@@ -89,8 +90,9 @@ impl Committed {
         };
         let sealer =
             if setup.sealed { crate::sealing::sealer(rng::of(setup.choices, &[0x5EA2])) } else { Sealer::default() };
-        block_on(self.check_restores((store, sealer), &digests, make, Rng::new(rng::of(setup.choices, &[0x2E57]))))
-            .map(|()| true)
+        let successor = provider.map(|provider| Successor { setup, provider });
+        let rng = Rng::new(rng::of(setup.choices, &[0x2E57]));
+        block_on(self.check_restores((store, sealer), &digests, make, successor, rng)).map(|()| true)
     }
 
     async fn check_restores(
@@ -98,6 +100,7 @@ impl Committed {
         (store, sealer): (&Arc<MemoryStore>, Sealer),
         digests: &[[u8; 32]],
         make: impl Fn(CellId) -> WithMeta<Cell> + Copy,
+        successor: Option<Successor<'_>>,
         mut rng: Rng,
     ) -> Result<(), Violation> {
         let open = async || Catalog::open_sealed(store.clone(), sealer.clone()).await.map_err(violation);
@@ -116,8 +119,14 @@ impl Committed {
         for at in times {
             // A copy of the store would be needed to go back in time, hence the order.
             backup::prune(&open().await?, at, false).await.map_err(violation)?;
-            match backup::restore(&open().await?, Some(at), make, drop).await {
-                Ok(restored) => self.check_cut(restored)?,
+            let catalog = open().await?;
+            match backup::restore(&catalog, Some(at), make, drop).await {
+                Ok(mut restored) => {
+                    // Mostly as if the backup had ended there, so that only the provider knows what came later.
+                    restored.latest.take_if(|_| successor.is_some() && rng.percent(70));
+                    let cut = self.check_cut(restored)?;
+                    successor.iter().try_for_each(|successor| successor.run(at, &cut, &catalog))?;
+                }
                 // A period has no time but its end if a leader's clock was ahead during its only base.
                 Err(BackupError::NotRestorable { .. })
                     if catalog.periods().iter().any(|p| (p.from, p.to) == (at, at)) => {}
@@ -127,7 +136,8 @@ impl Committed {
         Ok(())
     }
 
-    fn check_cut(&self, restored: Restored<WithMeta<Cell>>) -> Result<(), Violation> {
+    /// Returns the prepared cut.
+    fn check_cut(&self, restored: Restored<WithMeta<Cell>>) -> Result<Cut<WithMeta<Cell>>, Violation> {
         let Restored { mut cut, at, latest, later_failure, .. } = restored;
         ensure!(later_failure.is_none(), "Backup", "the log after {at} cannot be replayed: {later_failure:?}");
         ensure!(cut.iter().all(|replica| replica.stamp() <= at), "Backup", "the cut at {at} has a later entry");
@@ -148,6 +158,6 @@ impl Committed {
             let is_safe = market.status() == MarketStatus::Closed || market.status() != MarketStatus::Open && is_empty;
             ensure!(is_safe, "Backup", "{} is open or has unmatched orders after a restore to {at}", market.id());
         }
-        Ok(())
+        Ok(cut)
     }
 }

@@ -49,7 +49,7 @@ impl Members {
         join_tokens.sort_by_key(|token| token.expires_at);
         Self {
             version: topology.version,
-            settled: topology.is_settled(),
+            settled: topology.is_settled() && changing(topology, reports).is_empty(),
             steps_left: topology.steps_left(),
             settings: (&topology.settings).into(),
             nodes: topology.nodes.iter().map(member).collect(),
@@ -112,6 +112,10 @@ fn warnings(topology: &Topology, reports: &Reports) -> Vec<String> {
             (_, false) => format!("{id} does not answer."),
         });
     }
+    let changing = names(&changing(topology, reports));
+    if !changing.is_empty() {
+        warnings.push(format!("A replica is being rebuilt in these groups; empty no node: {}.", changing.join(", ")));
+    }
     let (storage, replicas) = (topology.staying(NodeRole::Storage).count(), topology.replica_count());
     if storage > 1 && replicas < topology.settings.replicas.into() {
         let wanted = topology.settings.replicas;
@@ -122,6 +126,14 @@ fn warnings(topology: &Topology, reports: &Reports) -> Vec<String> {
         warnings.push("Moves are paused, so no replica is repaired or moved until they are resumed.".into());
     }
     warnings
+}
+
+/// The groups whose members change although they have no move.
+fn changing(topology: &Topology, reports: &BTreeMap<NodeId, NodeReport>) -> BTreeSet<CellId> {
+    let has_stage = |node, group| Some(reports.get(node)?.replicas.get(group)?.stage.is_some());
+    let idle = topology.groups.iter().filter(|(_, plan)| plan.task.is_none());
+    let changing = idle.filter(|(group, plan)| plan.voters.iter().any(|node| has_stage(node, *group) == Some(true)));
+    changing.map(|(group, _)| *group).collect()
 }
 
 fn numbers(nodes: impl Iterator<Item = NodeId>) -> Vec<u16> {

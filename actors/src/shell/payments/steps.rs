@@ -1,13 +1,14 @@
 //! Takes the next step of each unfinished payment in the cells that this node leads. It keeps nothing but its pauses,
 //! so a new leader continues where the old one stopped.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use stakehold_actors::domain::payments::{Flow, PaymentCommand, PaymentId, PaymentView, Step};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use stakehold_raft::timer;
+use tokio::time::Instant;
 
-use super::{Error, Service, adapter::Seen};
+use super::{Driver, Error, Seen};
+use crate::domain::money::payments::{Flow, PaymentCommand, PaymentId, PaymentView, Step};
 
 const TICK: Duration = Duration::from_millis(200);
 /// Steps that run at once. Polls may use half, so that they do not delay new payments.
@@ -22,18 +23,19 @@ struct Attempts {
     pause: Duration,
 }
 
-pub(super) async fn run(service: Arc<Service>) {
+pub(super) async fn run(driver: Arc<Driver>) {
     let mut attempts: BTreeMap<(PaymentId, Step), Attempts> = BTreeMap::new();
     let mut running = FuturesUnordered::new();
-    let mut ticks = interval(TICK);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut tick = pin!(timer::sleep(Duration::ZERO));
     // The steps that were due at the last tick and found no room, the most urgent last.
     let mut waiting: Vec<(Step, PaymentView)> = Vec::new();
     loop {
         tokio::select! {
             biased;
-            now = ticks.tick() => {
-                waiting = service.exchange.payment_steps();
+            () = &mut tick => {
+                let now = Instant::now();
+                tick.as_mut().reset(now + TICK);
+                waiting = driver.exchange.payment_steps();
                 let mut earlier = std::mem::take(&mut attempts);
                 waiting.retain(|(step, payment)| {
                     let key = (payment.id, *step);
@@ -54,12 +56,12 @@ pub(super) async fn run(service: Arc<Service>) {
         let room = |step: Step| if step == Step::Fetch { STEPS_MAX / 2 } else { STEPS_MAX };
         while let Some((step, payment)) = waiting.pop_if(|(step, _)| running.len() < room(*step)) {
             attempts.entry((payment.id, step)).and_modify(|attempts| attempts.due = None);
-            running.push(service.attempt(step, payment));
+            running.push(driver.attempt(step, payment));
         }
     }
 }
 
-impl Service {
+impl Driver {
     async fn attempt(&self, step: Step, payment: PaymentView) -> (PaymentId, Step) {
         if let Err(error) = self.take_step(step, &payment).await {
             tracing::warn!(payment = %payment.id, ?step, %error, "a payment's step will be repeated");
@@ -68,27 +70,24 @@ impl Service {
     }
 
     async fn take_step(&self, step: Step, payment: &PaymentView) -> Result<(), Error> {
-        let adapter = self.providers.get(payment.provider)?;
+        let client = self.client(payment.provider)?;
         let seen = match (step, payment.flow) {
             (Step::Send, _) => return self.commit(PaymentCommand::Send(payment.id)).await,
             (Step::Abandon, _) => return self.commit(PaymentCommand::Abandon(payment.id)).await,
-            (Step::Create, Flow::Deposit) => adapter.create(payment).await?,
+            (Step::Create, Flow::Deposit) => client.create(payment).await?,
             // Looking first keeps a restored exchange from repeating a payout whose idempotency key has expired.
             (Step::Create, Flow::Withdrawal) => match self.fetch(payment).await? {
                 Some(seen) => Some(seen),
                 // A rejection says nothing about an earlier attempt, so only a record can fail a payout.
                 None => Some(
-                    adapter
-                        .create(payment)
-                        .await?
-                        .ok_or_else(|| adapter.connection().error("rejects a payout without a record"))?,
+                    client.create(payment).await?.ok_or_else(|| client.error("rejects a payout without a record"))?,
                 ),
             },
             (Step::Fetch, _) => self.fetch(payment).await?,
             (Step::Cancel, _) => {
                 // The deposit may have been paid or lost, which the fetch must find whatever the cancel gives.
-                if let Some(key) = adapter.key(payment) {
-                    let _ = adapter.cancel(&key).await;
+                if let Some(key) = client.key(payment) {
+                    let _ = client.cancel(&key).await;
                 }
                 self.fetch(payment).await?
             }
@@ -104,9 +103,9 @@ impl Service {
     }
 
     pub(super) async fn fetch(&self, payment: &PaymentView) -> Result<Option<Seen>, Error> {
-        let adapter = self.providers.get(payment.provider)?;
-        let Some(key) = adapter.key(payment) else { return Ok(None) };
-        adapter.fetch(&key).await
+        let client = self.client(payment.provider)?;
+        let Some(key) = client.key(payment) else { return Ok(None) };
+        client.fetch(&key).await
     }
 
     pub(super) async fn commit(&self, command: PaymentCommand) -> Result<(), Error> {

@@ -1,35 +1,47 @@
-//! What the node needs from a payment provider.
+//! What the driver needs from a payment provider.
 
 use futures::future::BoxFuture;
-use stakehold_actors::domain::payments::{Observation, PaymentId, PaymentView};
 
-use super::{Error, connection::Connection};
+use crate::{
+    api::ApiError,
+    domain::money::payments::{Observation, PaymentId, PaymentView, Provider},
+};
+
+/// Why a step must be repeated. It never means that the payment has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("The provider `{}` {}.", .0.name(), .1)]
+    Provider(Provider, String),
+    #[error(transparent)]
+    Exchange(#[from] ApiError),
+}
 
 /// A provider's record, which has passed [`Observation::validate`].
 #[derive(Clone, Debug)]
-pub(super) struct Seen {
+pub struct Seen {
     /// `None` if the record carries no id of the exchange's form.
     pub id: Option<PaymentId>,
     pub observation: Observation,
 }
 
 /// One page of a provider's list.
-pub(super) struct Listed {
+#[derive(Debug)]
+pub struct Listed {
     /// A record that cannot be read does not hide the others.
     pub records: Vec<Result<Seen, Error>>,
     pub next: Option<String>,
 }
 
-pub(super) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
+pub type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
 
-pub(super) trait Adapter: Send + Sync {
-    fn connection(&self) -> &Connection;
+pub trait Client: Send + Sync {
+    fn provider(&self) -> Provider;
+
+    /// Counts a failure. `predicate` says what the provider does.
+    fn error(&self, predicate: &str) -> Error;
 
     /// The key by which the provider finds the payment, if there is one yet.
     fn key(&self, payment: &PaymentView) -> Option<String>;
-
-    /// The key in a webhook's body. `None` for an event that is about no payment.
-    fn hint(&self, body: &[u8]) -> serde_json::Result<Option<String>>;
 
     /// Creates the payment under its idempotency key. `None` if the provider rejects the request.
     fn create<'a>(&'a self, payment: &'a PaymentView) -> Answer<'a, Option<Seen>>;

@@ -1,0 +1,93 @@
+//! Takes over the payments that a restore has lost: from the backup's later state, and from the provider.
+
+use super::{
+    Cell,
+    accounts::{Call, check_amount},
+    apply_context::ApplyContext,
+};
+use crate::domain::{
+    money::{
+        payments::{Flow, NewPayment, Observation, Payment, PaymentId},
+        wallet::MAX_BALANCE,
+    },
+    oversight::{admin::Standing, cases::Rule},
+    retries::{
+        content::{ANY_CONTENT, content},
+        references::{Key, Known, Stored},
+    },
+    types::{Minor, Reference, Refusal},
+};
+
+/// The name of an account of which only the provider's payments are left.
+const LOST_ACCOUNT: &str = "Lost in a restore";
+
+impl Cell {
+    /// After a restore, takes over the payments that the provider may know from the `latest` known state, without
+    /// their facts: the provider supplies those again. The old cluster may have rejected any unsent withdrawal, so each
+    /// needs a new approval.
+    pub(super) fn recover_payments(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
+        if let Some(latest) = latest {
+            self.recover_staff_payouts(ctx, latest);
+        }
+        for later in latest.into_iter().flat_map(|cell| cell.payments.all()).filter(|later| !later.is_by_staff()) {
+            let NewPayment { id, flow, amount, ref reference, .. } = later.call;
+            let Some(wallet) = self.wallets.get(id.account) else { continue };
+            if later.provider_id.is_none() && (later.sent.is_none() || later.facts.failed) {
+                continue;
+            }
+            let (key, receipt) =
+                (Key::wallet(id.account, reference), Stored::Wallet { amount, available: wallet.available() });
+            if self.lookup_call(key, ANY_CONTENT) == Known::New {
+                self.remember_call(key, content(&Call::Pay(flow, amount)), &receipt);
+            }
+            let own = self.payments.by_id(id).cloned();
+            let own = own.unwrap_or_else(|| self.payments.draft(ctx.stamp, self.head.id, later.call.clone()));
+            if own.provider_id.is_none() {
+                self.store_payment(ctx, Payment { sent: later.sent, provider_id: later.provider_id.clone(), ..own });
+            }
+        }
+        let unsent = self.payments.unfinished().filter(|own| own.call.flow == Flow::Withdrawal && own.sent.is_none());
+        for payment in unsent.cloned().collect::<Vec<_>>() {
+            self.store_payment(ctx, Payment { awaits_approval: true, ..payment });
+        }
+    }
+
+    /// The payment with this id. If the cell lacks it, it is stored as the provider was asked for it, without facts.
+    pub(super) fn adopt_payment(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: PaymentId,
+        seen: &Observation,
+    ) -> Result<Payment, Refusal> {
+        seen.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        if let Some(known) = self.payments.by_id(id) {
+            return Ok(known.clone());
+        }
+        let (now, account, Observation { flow, amount, provider, currency, .. }) =
+            (ctx.stamp, id.account, seen.clone());
+        check_amount(amount)?;
+        let wallet = self.wallets.get(account);
+        if wallet.is_some_and(|wallet| wallet.available().max(wallet.owed()) + amount > MAX_BALANCE) {
+            return Err(Refusal::InvalidAmount);
+        }
+        let is_lost = wallet.is_none();
+        if is_lost {
+            self.create_account(now, account, LOST_ACCOUNT)?;
+            self.set_standing(ctx, account, Standing::Blocked);
+        }
+        let reference = Reference::new(&id.to_string()).expect("an id has at most 53 visible characters");
+        let call = NewPayment { id, flow, amount, reference, provider, currency, approve_above: Minor::ZERO };
+        let sent = (flow == Flow::Withdrawal).then_some(now);
+        let payment = Payment { sent, ..self.payments.draft(now, self.head.id, call) };
+        self.store_payment(ctx, payment.clone());
+        if is_lost {
+            let problem = "A restore has lost its account, which now has only the provider's payments and is blocked.";
+            self.open_payment_case(now, Rule::Payment, &payment, problem);
+        }
+        Ok(payment)
+    }
+
+    pub(crate) fn has_used_provider(&self) -> bool {
+        self.payments.all().any(|payment| !payment.is_by_staff())
+    }
+}
