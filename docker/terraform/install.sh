@@ -20,20 +20,34 @@ if [ ! -e "$home/founding.json" ]; then
         echo "The secret command printed nothing for $name." >&2
         exit 1
     fi
+    mkdir "$work/files"
+    cd "$work/files"
+    if [ -n "$(tar -t -f ../secret 2>/dev/null)" ]; then
+        tar -x --no-same-owner -f ../secret
+    else
+        cp ../secret join.token
+    fi
+    if [ "$role" = founder ]; then
+        required="node.toml ca.pem node.pem node.key founding.json"
+    elif [ -e founding.json ]; then
+        echo "The secret of $name has another node's founding.json." >&2
+        exit 1
+    else
+        required=join.token
+    fi
+    for file in $required; do
+        if [ ! -f "$file" ]; then
+            echo "The secret of $name has no $file." >&2
+            exit 1
+        fi
+    done
     # systemd gives the directory to the unit's user.
     mkdir -p "$home"
-    if [ "$role" = founder ]; then
-        mkdir "$work/files"
-        tar -x --no-same-owner -f "$work/secret" -C "$work/files"
-        # Never data/: its permit would let a replaced machine found a second cluster.
-        (cd "$work/files" && cp node.toml ca.pem node.pem node.key "$home")
-        if [ -e "$work/files/ca.key" ]; then cp "$work/files/ca.key" "$home"; fi
-        if [ -e "$work/files/encryption.keys" ]; then cp "$work/files/encryption.keys" "$home"; fi
-        if [ -e "$work/files/log.key" ]; then cp "$work/files/log.key" "$home"; fi
-        cp "$work/files/founding.json" "$home"
-    else
-        cp "$work/secret" "$home/join.token"
-    fi
+    # No directory: the permit in data/ would let a replaced machine found a second cluster.
+    find . -mindepth 1 -maxdepth 1 ! -type f -printf 'Skipping %f, which is not a regular file.\n' >&2
+    find . -maxdepth 1 -type f ! -name founding.json -exec cp -t "$home" {} +
+    # Last, because it marks the directory as complete.
+    if [ "$role" = founder ]; then cp founding.json "$home"; fi
 fi
 if [ -e "$home/ca.key" ] && ! grep -q '^STAKEHOLD_TLS_CA_KEY=' /etc/stakehold/node.env; then
     echo "STAKEHOLD_TLS_CA_KEY=$home/ca.key" >>/etc/stakehold/node.env

@@ -54,7 +54,7 @@ variable "program_sha256" {
 }
 
 variable "secret_command" {
-  description = "A shell command that prints a founder's files as a tar archive, or another node's join token. It runs on the machine, with NODE_NAME and NODE_ROLE set."
+  description = "A shell command that prints a node's files as a tar archive. For a node that joins, it can print just the token. It runs on the machine, with NODE_NAME and NODE_ROLE set."
   type        = string
 
   validation {

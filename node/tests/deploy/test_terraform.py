@@ -21,6 +21,7 @@ VALID = {
     "program_sha256": "0" * 64,
     "secret_command": 'cat "/secrets/$NODE_NAME"',
 }
+FOUNDER_FILES = ["node.toml", "ca.pem", "node.pem", "node.key", "founding.json"]
 
 
 def apply(directory, **variables):
@@ -108,8 +109,11 @@ def test_a_cluster_starts_from_the_output(program, download, tmp_path, processes
     eventually(lambda: all(status(f"{url}/readyz", tls) == 200 for url in urls))
     bettor = Bettor(urls[0], cluster["operator_token"], tls)
 
-    for name, flags in [("extra", []), ("paris", ["--edge"])]:
-        (secrets / name).write_text(run(program, "ctl", "nodes", "token", *flags, env=operator))
+    # One secret is a bare token, and the other an archive.
+    (secrets / "paris").write_text(run(program, "ctl", "nodes", "token", "--edge", env=operator))
+    (directory / "join.token").write_text(run(program, "ctl", "nodes", "token", env=operator))
+    run("tar", "-c", "-f", secrets / "extra", "-C", directory, "join.token", "log.key")
+    for name in joiners:
         node = Machine(tmp_path / name, user_data[name], secrets).boot(processes)
         bettor.http.base_url = url = f"https://{joiners[name]['host']}:{HTTP_PORT}"
         eventually(lambda url=url: status(f"{url}/readyz", tls) == 200)
@@ -122,6 +126,43 @@ def test_a_cluster_starts_from_the_output(program, download, tmp_path, processes
 
     state = json.loads((tmp_path / "root/terraform.tfstate").read_text())
     assert not state["resources"] and state["outputs"]["cloud_init"]["value"] == user_data
+
+
+def machine_with(files, role, download, directory):
+    """A machine whose secret is an archive of these files, which everybody can read and write."""
+    for name in files:
+        path = directory / "files" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(name)
+        path.chmod(0o666)
+    run("tar", "-c", "-f", directory / "n1", "-C", directory / "files", ".")
+    node = {"role": role} if role == "founder" else {"role": role, "host": "127.0.0.1"}
+    user_data = cloud_init(directory / "root", nodes={"n1": node}, **download)
+    return Machine(directory / "machine", user_data["n1"], directory)
+
+
+@pytest.mark.parametrize(("role", "own"), [("founder", FOUNDER_FILES), ("edge", ["join.token"])])
+def test_a_node_gets_every_file_of_its_archive_in_private_and_no_permit(download, tmp_path, role, own):
+    files = [*own, "stripe.secrets", "generic.secrets", "log.key", "encryption.keys", "otlp headers", "exchange.key"]
+    machine = machine_with([*files, "data/permit.json"], role, download, tmp_path)
+    run(*machine.install(), env={})
+    home = machine.root / "var/lib/stakehold"
+    assert {path.name: path.stat().st_mode & 0o777 for path in home.iterdir()} == dict.fromkeys(files, 0o600)
+    assert home.stat().st_mode & 0o777 == 0o700
+
+
+@pytest.mark.parametrize(
+    ("role", "files", "message"),
+    [
+        ("founder", [name for name in FOUNDER_FILES if name != "node.key"], "has no node.key"),
+        ("storage", ["generic.secrets"], "has no join.token"),
+        ("storage", [*FOUNDER_FILES, "join.token"], "another node's founding.json"),
+    ],
+)
+def test_an_archive_that_does_not_fit_the_role_installs_nothing(download, tmp_path, role, files, message):
+    machine = machine_with(files, role, download, tmp_path)
+    assert message in refusal(*machine.install(), env={})
+    assert not (machine.root / "var/lib/stakehold").exists()
 
 
 def test_a_machine_does_not_start_with_a_wrong_program_or_without_its_secret(download, tmp_path):
