@@ -32,6 +32,14 @@ drainMs: 10000
 settings:
   log_format: json
 
+# Added to the pods of all nodes, in the form of a pod's `env`, `volumes` and `volumeMounts`.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# A ConfigMap with the key ca-certificates.crt. The image has no CA bundle, so nodes and the backup need one for https.
+caConfigMap: ""
+
 storage:
   # Pods beyond the founders join with a token. Decommission a node before you lower this.
   replicas: 3
@@ -73,6 +81,18 @@ service:
   type: ClusterIP
   annotations: {}
 
+# The Betfair-compatible API and its stream, with the Service RELEASE-exchange. It selects `service.component`.
+exchangeApi:
+  enabled: false
+  port: 8441
+  streamPort: 9441
+  serviceType: ClusterIP
+  serviceAnnotations: {}
+
+payments:
+  # A Secret with the key stripe.secrets, generic.secrets or both. The providers' URLs go in `settings`.
+  secret: ""
+
 encryption:
   # A Secret with the key encryption.keys. Nodes and backups then encrypt their data with it.
   secret: ""
@@ -95,7 +115,7 @@ backup:
     keysSecret: ""
     # Use the role of `serviceAccountName` instead of keys.
     cloudIdentity: false
-    # A ConfigMap with the key ca-certificates.crt. The image has no CA bundle, so https needs one.
+    # Replaces the top-level `caConfigMap` for the backup.
     caConfigMap: ""
   serviceAccountName: ""
   resources: {}
@@ -103,3 +123,13 @@ backup:
     enabled: true
     schedule: "30 4 * * *"
     keep: 7d
+
+# The fraud watcher.
+watch:
+  enabled: false
+  # A ConfigMap with the key watch.toml. Empty for the default rules.
+  settingsConfigMap: ""
+  volume:
+    size: 2Gi
+    className: ""
+  resources: {}

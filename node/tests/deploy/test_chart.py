@@ -1,5 +1,8 @@
 """What the chart renders and refuses, without a cluster."""
 
+import json
+import re
+
 import pytest
 import yaml
 
@@ -33,6 +36,11 @@ def test_the_chart_passes_lint():
         (S3, "either backup.s3.keysSecret or backup.s3.cloudIdentity"),
         (f"{S3},backup.s3.keysSecret=keys", "the image has no CA bundle"),
         ("backup.prune.keep=0d", "keep"),
+        ("payments.secret=s,settings.payments_stripe_secrets_file=/s", "is set by payments.secret"),
+        ("exchangeApi.enabled=true,settings.listen_exchange_api=:1", "is set by exchangeApi"),
+        ("exchangeApi.port=443", "port"),
+        ("extraEnv[0].value=1", "extraEnv"),
+        ("watch.volume.size=big", "size"),
     ],
 )
 def test_bad_values_are_refused_by_name(values, message):
@@ -78,6 +86,35 @@ def test_the_ledger_logs_key_reaches_only_storage_pods_and_only_if_it_is_named()
     volume = next(volume for volume in pod["volumes"] if volume["secret"]["secretName"] == "my-log")
     mount = next(mount for mount in pod["containers"][0]["volumeMounts"] if mount["name"] == volume["name"])
     assert name.endswith("-storage") and f"--log-key={mount['mountPath']}/log.key" in pod["containers"][0]["args"]
+
+
+def test_values_that_reuse_values_leaves_out_change_nothing():
+    optional = ["payments", "caConfigMap", "extraEnv", "extraVolumes", "extraVolumeMounts", "exchangeApi", "watch"]
+    values = 'backup={"enabled": true, "claim": "disk"}'
+    assert render(",".join([values, *(f"{name}=null" for name in optional)])) == render(values)
+
+
+def test_the_providers_secrets_reach_only_nodes():
+    objects = render('payments.secret="my-providers",watch.enabled=true,backup={"enabled": true, "claim": "disk"}')
+    holders = {key for key, found in objects.items() if "my-providers" in str(found)}
+    assert holders == {("StatefulSet", "stakehold-storage"), ("StatefulSet", "stakehold-edge")}
+
+
+@pytest.mark.parametrize(("own", "expected"), [("", "shared"), ("own", "own")])
+def test_the_backup_takes_the_shared_bundle_unless_it_has_its_own(own, expected):
+    s3 = {"url": "s3://backups/exchange", "keysSecret": "keys", "caConfigMap": own}
+    objects = render(f'caConfigMap="shared",backup.enabled=true,backup.s3={json.dumps(s3)}')
+    pod = objects["Deployment", "stakehold-backup"]["spec"]["template"]["spec"]
+    assert pod["volumes"] == [{"name": "bundle", "configMap": {"name": expected}}]
+    assert "SSL_CERT_FILE" in [variable["name"] for variable in pod["containers"][0]["env"]]
+
+
+def test_the_watcher_names_every_node():
+    objects = render("watch.enabled=true,storage.replicas=4,edge.replicas=2")
+    arguments = objects["StatefulSet", "stakehold-watch"]["spec"]["template"]["spec"]["containers"][0]["args"]
+    hosts = re.findall(r"https://stakehold-([\w-]+)\.stakehold-(\w+)\.", " ".join(arguments))
+    counts = {"storage": 4, "edge": 2}
+    assert hosts == [(f"{role}-{pod + 1}", role) for role, count in counts.items() for pod in range(count)]
 
 
 def test_the_keda_example_names_the_charts_workloads_and_never_shrinks_storage():

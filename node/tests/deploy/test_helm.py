@@ -2,10 +2,13 @@
 
 import json
 import shutil
+import socket
 import ssl
 import threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
+import httpx
 import pytest
 import yaml
 
@@ -76,6 +79,23 @@ class Release:
         """Runs the CronJob now."""
         job = self.namespace.get("cronjobs/bets-prune")["spec"]["jobTemplate"]
         self.namespace.create("jobs", job | {"metadata": {"name": "prune-now"}})
+
+
+@contextmanager
+def serving_https(handler, namespace, directory):
+    """Yields the URL of a server on loopback. Its certificate is in the ConfigMap `bundle`."""
+    key, cert = directory / "server.key", directory / "server.pem"
+    self_signed(key, cert, "127.0.0.1")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(cert, key)
+    namespace.create("configmaps", {"metadata": {"name": "bundle"}, "data": {"ca-certificates.crt": cert.read_text()}})
+    with HTTPServer(("127.0.0.1", 0), handler) as server:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"https://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
 
 
 @pytest.fixture(scope="module")
@@ -203,20 +223,84 @@ def test_a_backup_pod_reaches_s3_over_https_with_its_keys_and_bundle(release, tm
             requests.append((self.path, self.headers["Authorization"]))
             self.send_error(403)
 
-    key, cert = tmp_path / "s3.key", tmp_path / "s3.pem"
-    self_signed(key, cert, "127.0.0.1")
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(cert, key)
     release.namespace.create_secret("keys", AWS_ACCESS_KEY_ID="test-id", AWS_SECRET_ACCESS_KEY="test-secret")
-    bundle = {"metadata": {"name": "bundle"}, "data": {"ca-certificates.crt": cert.read_text()}}
-    release.namespace.create("configmaps", bundle)
-    with HTTPServer(("127.0.0.1", 0), Bucket) as server:
-        server.socket = tls.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+    with serving_https(Bucket, release.namespace, tmp_path) as url:
         s3 = {"url": "s3://backups/bets", "region": "north", "keysSecret": "keys", "caConfigMap": "bundle"}
-        s3["endpoint"] = f"https://127.0.0.1:{server.server_port}"
+        s3["endpoint"] = url
         run(*release.install("--set=found=false,backup.enabled=true", f"--set-json=backup.s3={json.dumps(s3)}"))
         release.prune()
         path, authorization = eventually(lambda: requests)[0]
-        server.shutdown()
     assert path.startswith("/backups") and "Credential=test-id/" in authorization and "/north/" in authorization
+
+
+def test_founders_and_a_pod_that_joins_take_deposits_through_a_provider_over_https(release, tmp_path):
+    authorizations = set()
+
+    class Provider(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_error(404)
+
+        def do_POST(self):
+            authorizations.add(self.headers["Authorization"])
+            payment = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            record = json.dumps(payment | {"id": payment["reference"], "status": "SUCCEEDED"}).encode()
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(record)))
+            self.end_headers()
+            self.wfile.write(record)
+
+    secrets = f"api_key = test-key\nwebhook_secret = whsec_{'A' * 32}\n"
+    release.namespace.create_secret("providers", **{"generic.secrets": secrets})
+    with serving_https(Provider, release.namespace, tmp_path) as url:
+        run(*release.install(f"--set=payments.secret=providers,caConfigMap=bundle,settings.payments_generic_url={url}"))
+        bettor = release.bettor()
+        release.namespace.create_secret("bets-join-edge", token=release.ctl("nodes", "token", "--edge"))
+        run(*release.upgrade("edge.replicas=1"))
+        release.wait_for("edge", 1)
+        for pod in [FOUNDERS[0], "bets-edge-1"]:
+            bettor.http.base_url = release.url(pod)
+            providers = bettor.call("GET", "/v1/payments/providers")
+            assert (providers["deposits"], providers["withdrawals"]) == ("generic", "generic")
+        release.ctl("payments", "deposit", "1", "50.00")
+        eventually(lambda: "CAPTURED" in release.ctl("payments", "list", "--json"))
+    assert authorizations == {"Bearer test-key"}
+
+
+def test_the_betfair_ports_serve_a_certificate_from_an_extra_volume(release, tmp_path):
+    key, cert = tmp_path / "public.key", tmp_path / "public.pem"
+    self_signed(key, cert, "127.0.0.1")
+    release.namespace.create_secret("public", **{"tls.crt": cert.read_text(), "tls.key": key.read_text()})
+    values = {
+        "exchangeApi": {"enabled": True, "port": 18441, "streamPort": 19441, "serviceType": "LoadBalancer"},
+        "extraVolumes": [{"name": "public", "secret": {"secretName": "public"}}],
+        "extraVolumeMounts": [{"name": "public", "mountPath": "/etc/public", "readOnly": True}],
+        "extraEnv": [
+            {"name": "STAKEHOLD_TLS_EXCHANGE_CERT", "value": "/etc/public/tls.crt"},
+            {"name": "STAKEHOLD_TLS_EXCHANGE_KEY", "value": "/etc/public/tls.key"},
+        ],
+    }
+    run(*release.install("--values=-"), input=json.dumps(values))
+    release.wait_for("storage", 3)
+
+    service, pod = release.namespace.get("services/bets-exchange")["spec"], release.kubelet.pods[FOUNDERS[0]]
+    assert service["selector"].items() <= pod.object["metadata"]["labels"].items()
+    assert service["externalTrafficPolicy"] == "Local"
+    ports = {port["name"]: port["containerPort"] for port in pod.object["spec"]["containers"][0]["ports"]}
+    targets = {port["port"]: ports[port["targetPort"]] for port in service["ports"]}
+    login = {"username": "nobody", "password": "wrong"}
+    url = f"https://{pod.address}:{targets[18441]}/api/login"
+    assert httpx.post(url, data=login, verify=trusting(cert), timeout=60).json()["status"] == "FAIL"
+    with trusting(cert).wrap_socket(socket.create_connection((pod.address, targets[19441]), timeout=60)) as stream:
+        assert json.loads(stream.makefile().readline())["op"] == "connection"
+
+
+def test_the_watcher_opens_a_case_by_its_settings_and_keeps_its_state(release):
+    rules = {"metadata": {"name": "rules"}, "data": {"watch.toml": "velocity_deposits = 2\n"}}
+    release.namespace.create("configmaps", rules)
+    # The edge has no token, so one of the watcher's targets never answers.
+    run(*release.install("--set=watch.enabled=true,watch.settingsConfigMap=rules,edge.replicas=1"))
+    bettor = release.bettor()
+    bettor.call("POST", "/v1/accounts/1/deposit", amount=100, reference="second")
+    eventually(lambda: "velocity" in str(bettor.call("GET", "/v1/cases")).lower())
+    run(*release.upgrade("watch.enabled=false"))
+    eventually((release.kubelet.claim("state-bets-watch-0") / "watch.state").exists)

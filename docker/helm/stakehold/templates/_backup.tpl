@@ -3,6 +3,7 @@
 {{- $ := first . }}
 {{- $command := last . }}
 {{- $backup := $.Values.backup }}
+{{- $bundle := $backup.s3.caConfigMap | default $.Values.caConfigMap }}
 {{- include "stakehold.pod" $ }}
 {{- with $backup.serviceAccountName }}
 serviceAccountName: {{ quote . }}
@@ -37,7 +38,7 @@ containers:
       {{- with $backup.s3.endpoint }}
       - {name: AWS_ENDPOINT_URL, value: {{ quote . }}}
       {{- end }}
-      {{- if $backup.s3.caConfigMap }}
+      {{- if $bundle }}
       - {name: SSL_CERT_FILE, value: /etc/stakehold/bundle/ca-certificates.crt}
       {{- end }}
     volumeMounts:
@@ -45,7 +46,7 @@ containers:
       {{- if $backup.claim }}
       - {name: backup, mountPath: /backup}
       {{- end }}
-      {{- if $backup.s3.caConfigMap }}
+      {{- if $bundle }}
       - {name: bundle, mountPath: /etc/stakehold/bundle, readOnly: true}
       {{- end }}
 volumes:
@@ -54,7 +55,7 @@ volumes:
   - name: backup
     persistentVolumeClaim: {claimName: {{ quote . }}}
   {{- end }}
-  {{- with $backup.s3.caConfigMap }}
+  {{- with $bundle }}
   - name: bundle
     configMap: {name: {{ quote . }}}
   {{- end }}

@@ -1,4 +1,8 @@
-{{/* Names and fragments that several workloads share. `component` templates take (list $ COMPONENT). */}}
+{{/*
+Names and fragments that several workloads share. `component` templates take (list $ COMPONENT).
+
+After `helm upgrade --reuse-values`, a value that the schema does not require can be missing. (.Values.a).b allows that.
+*/}}
 
 {{- define "stakehold.selector" -}}
 app.kubernetes.io/name: stakehold
@@ -21,13 +25,33 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The founders' URLs, separated by commas. */}}
-{{- define "stakehold.founderUrls" -}}
-{{- $scheme := ternary "https" "http" .Values.tls }}
-{{- $domain := include "stakehold.domain" (list . "storage") }}
-{{- range $index := until (int .Values.founders) }}
-{{- if $index }},{{ end }}{{ $scheme }}://{{ $.Release.Name }}-storage-{{ add1 $index }}.{{ $domain }}:{{ $.Values.ports.http }}
+{{/* The URLs of a component's first pods, separated by commas. Takes (list $ COUNT COMPONENT). */}}
+{{- define "stakehold.urls" -}}
+{{- $ := first . }}
+{{- $name := printf "%s-%s" $.Release.Name (last .) }}
+{{- $scheme := ternary "https" "http" $.Values.tls }}
+{{- $domain := include "stakehold.domain" . }}
+{{- range $index := until (int (index . 1)) }}
+{{- if $index }},{{ end }}{{ $scheme }}://{{ $name }}-{{ add1 $index }}.{{ $domain }}:{{ $.Values.ports.http }}
 {{- end }}
+{{- end }}
+
+{{- define "stakehold.founderUrls" -}}
+{{ include "stakehold.urls" (list . .Values.founders "storage") }}
+{{- end }}
+
+{{/* An item of `volumeClaimTemplates`. Takes (list NAME VOLUME). */}}
+{{- define "stakehold.claim" -}}
+- apiVersion: v1
+  kind: PersistentVolumeClaim
+  metadata: {name: {{ first . }}}
+  spec:
+    accessModes: [ReadWriteOnce]
+    {{- with (last .).className }}
+    storageClassName: {{ quote . }}
+    {{- end }}
+    resources:
+      requests: {storage: {{ (last .).size }}}
 {{- end }}
 
 {{- define "stakehold.pod" -}}

@@ -20,17 +20,7 @@ updateStrategy: {type: RollingUpdate}
 persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
 selector:
   matchLabels: {{- include "stakehold.selector" . | nindent 4 }}
-volumeClaimTemplates:
-  - apiVersion: v1
-    kind: PersistentVolumeClaim
-    metadata: {name: node}
-    spec:
-      accessModes: [ReadWriteOnce]
-      {{- with $values.volume.className }}
-      storageClassName: {{ quote . }}
-      {{- end }}
-      resources:
-        requests: {storage: {{ $values.volume.size }}}
+volumeClaimTemplates: {{- include "stakehold.claim" (list "node" $values.volume) | nindent 2 }}
 {{- end }}
 
 {{- define "stakehold.nodeMetadata" -}}
@@ -73,13 +63,41 @@ tolerations: {{- toYaml . | nindent 2 }}
 - --san={{ include "stakehold.serviceHost" (first .) }}
 {{- end }}
 
-{{- define "stakehold.joinVolume" -}}
+{{- define "stakehold.nodeMounts" -}}
+{{- $ := first . -}}
+- {name: join, mountPath: /etc/stakehold/join, readOnly: true}
+{{ include "stakehold.keysMount" $ }}
+{{- if ($.Values.payments).secret }}
+- {name: payments, mountPath: /etc/stakehold/payments, readOnly: true}
+{{- end }}
+{{- if $.Values.caConfigMap }}
+- {name: bundle, mountPath: /etc/stakehold/bundle, readOnly: true}
+{{- end }}
+{{- with $.Values.extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "stakehold.nodeVolumes" -}}
+{{- $ := first . -}}
 - name: join
   secret:
-    secretName: {{ (first .).Release.Name }}-join-{{ last . }}
+    secretName: {{ $.Release.Name }}-join-{{ last . }}
     defaultMode: 0440
     # Only a running cluster can issue the token, and members no longer need it.
     optional: true
+{{ include "stakehold.keysVolume" $ }}
+{{- with ($.Values.payments).secret }}
+- name: payments
+  secret: {secretName: {{ quote . }}, defaultMode: 0440}
+{{- end }}
+{{- with $.Values.caConfigMap }}
+- name: bundle
+  configMap: {name: {{ quote . }}}
+{{- end }}
+{{- with $.Values.extraVolumes }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 
 {{/* Ends within `env`, so that a caller can add variables. */}}
@@ -91,6 +109,10 @@ resources: {{- toYaml (get $.Values (last .)).resources | nindent 2 }}
 ports:
   - {name: http, containerPort: {{ $.Values.ports.http }}, protocol: TCP}
   - {name: quic, containerPort: {{ $.Values.ports.quic }}, protocol: UDP}
+  {{- if ($.Values.exchangeApi).enabled }}
+  - {name: exchange-api, containerPort: {{ $.Values.exchangeApi.port }}, protocol: TCP}
+  - {name: exchange-stream, containerPort: {{ $.Values.exchangeApi.streamPort }}, protocol: TCP}
+  {{- end }}
 # A node reads its log before it listens.
 startupProbe:
   httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
@@ -119,8 +141,23 @@ env:
   - {name: STAKEHOLD_DRAIN_DELAY_MS, value: "{{ int $.Values.drainDelayMs }}"}
   - {name: STAKEHOLD_DRAIN_MS, value: "{{ int $.Values.drainMs }}"}
   {{- include "stakehold.keysEnv" $ | nindent 2 }}
+  {{- if ($.Values.exchangeApi).enabled }}
+  - {name: STAKEHOLD_LISTEN_EXCHANGE_API, value: "{{ $.Values.listen }}:{{ $.Values.exchangeApi.port }}"}
+  - {name: STAKEHOLD_LISTEN_EXCHANGE_STREAM, value: "{{ $.Values.listen }}:{{ $.Values.exchangeApi.streamPort }}"}
+  {{- end }}
+  {{- if ($.Values.payments).secret }}
+  # A node reads a provider's file only if the provider has a URL.
+  - {name: STAKEHOLD_PAYMENTS_STRIPE_SECRETS_FILE, value: /etc/stakehold/payments/stripe.secrets}
+  - {name: STAKEHOLD_PAYMENTS_GENERIC_SECRETS_FILE, value: /etc/stakehold/payments/generic.secrets}
+  {{- end }}
+  {{- if $.Values.caConfigMap }}
+  - {name: SSL_CERT_FILE, value: /etc/stakehold/bundle/ca-certificates.crt}
+  {{- end }}
   {{- range $name, $value := $.Values.settings }}
   {{- /* toJson keeps a large number from being printed as 1e+06. */}}
   - {name: STAKEHOLD_{{ upper $name }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}}
+  {{- end }}
+  {{- with $.Values.extraEnv }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end }}

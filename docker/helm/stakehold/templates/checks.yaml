@@ -16,6 +16,12 @@
   {{- if regexMatch "^(config|node|data|founding|listen_(http|quic)|tls_(ca|cert|key|ca_key|http)|drain_(delay_)?ms)$" $name }}
     {{- fail (printf "settings.%s is set by the chart; remove it." $name) }}
   {{- end }}
+  {{- if and ($.Values.payments).secret (regexMatch "^payments_.*_secrets_file$" $name) }}
+    {{- fail (printf "settings.%s is set by payments.secret; remove it." $name) }}
+  {{- end }}
+  {{- if and ($.Values.exchangeApi).enabled (hasPrefix "listen_exchange_" $name) }}
+    {{- fail (printf "settings.%s is set by exchangeApi; remove it." $name) }}
+  {{- end }}
 {{- end }}
 
 {{- if .Values.backup.enabled }}
@@ -26,8 +32,8 @@
   {{- if and $s3.url (eq (empty $s3.keysSecret) (not $s3.cloudIdentity)) }}
     {{- fail "Set either backup.s3.keysSecret or backup.s3.cloudIdentity." }}
   {{- end }}
-  {{- if and $s3.url (not $s3.caConfigMap) (not (hasPrefix "http://" $s3.endpoint)) }}
-    {{- fail "Set backup.s3.caConfigMap: the image has no CA bundle for https." }}
+  {{- if and $s3.url (not $s3.caConfigMap) (not .Values.caConfigMap) (not (hasPrefix "http://" $s3.endpoint)) }}
+    {{- fail "Set caConfigMap: the image has no CA bundle for https." }}
   {{- end }}
 {{- end }}
 

@@ -21,8 +21,6 @@ spec:
           {{- include "stakehold.nodeContainer" $this | nindent 10 }}
           volumeMounts:
             - {name: node, mountPath: /node}
-            - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
-            {{- include "stakehold.keysMount" . | nindent 12 }}
+            {{- include "stakehold.nodeMounts" $this | nindent 12 }}
       volumes:
-        {{- include "stakehold.joinVolume" $this | nindent 8 }}
-        {{- include "stakehold.keysVolume" . | nindent 8 }}
+        {{- include "stakehold.nodeVolumes" $this | nindent 8 }}

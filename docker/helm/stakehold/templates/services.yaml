@@ -27,3 +27,26 @@ spec:
     - {name: http, port: {{ $.Values.ports.http }}, targetPort: http, protocol: TCP}
     - {name: quic, port: {{ $.Values.ports.quic }}, targetPort: quic, protocol: UDP}
 {{- end }}
+{{- if (.Values.exchangeApi).enabled }}
+---
+# Apart from the clients' Service, so that it can be public without /metrics.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-exchange
+  labels: {{- include "stakehold.labels" (list . "exchange") | nindent 4 }}
+  {{- with .Values.exchangeApi.serviceAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.exchangeApi.serviceType }}
+  sessionAffinity: ClientIP
+  {{- if ne .Values.exchangeApi.serviceType "ClusterIP" }}
+  # Preserves the client's address, by which failed logins are limited.
+  externalTrafficPolicy: Local
+  {{- end }}
+  selector: {{- include "stakehold.selector" (list . .Values.service.component) | nindent 4 }}
+  ports:
+    - {name: api, port: {{ .Values.exchangeApi.port }}, targetPort: exchange-api, protocol: TCP}
+    - {name: stream, port: {{ .Values.exchangeApi.streamPort }}, targetPort: exchange-stream, protocol: TCP}
+{{- end }}

@@ -44,8 +44,7 @@ spec:
             {{- if .Values.ledgerLog.secret }}
             - {name: log, mountPath: /etc/stakehold/log, readOnly: true}
             {{- end }}
-            - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
-            {{- include "stakehold.keysMount" . | nindent 12 }}
+            {{- include "stakehold.nodeMounts" $this | nindent 12 }}
       volumes:
         {{- range $founders }}
         - name: n{{ . }}
@@ -75,5 +74,4 @@ spec:
             items:
               - {key: log.key, path: log.key}
         {{- end }}
-        {{- include "stakehold.joinVolume" $this | nindent 8 }}
-        {{- include "stakehold.keysVolume" . | nindent 8 }}
+        {{- include "stakehold.nodeVolumes" $this | nindent 8 }}
