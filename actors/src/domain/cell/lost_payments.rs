@@ -18,13 +18,13 @@ use crate::domain::{
     types::{Minor, Reference, Refusal},
 };
 
-/// The name of an account of which only the provider's payments are left.
+/// The name of an account of which only payments are left.
 const LOST_ACCOUNT: &str = "Lost in a restore";
 
 impl Cell {
     /// After a restore, takes over the payments that the provider may know from the `latest` known state, without
-    /// their facts: the provider supplies those again. The old cluster may have rejected any unsent withdrawal, so each
-    /// needs a new approval.
+    /// their facts: the provider supplies those again. Later rejections apply, and since the old cluster may have rejected
+    /// any other unsent withdrawal too, each needs a new approval.
     pub(super) fn recover_payments(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
         if let Some(latest) = latest {
             self.recover_staff_payouts(ctx, latest);
@@ -33,6 +33,10 @@ impl Cell {
             let NewPayment { id, flow, amount, ref reference, .. } = later.call;
             let Some(wallet) = self.wallets.get(id.account) else { continue };
             if later.provider_id.is_none() && (later.sent.is_none() || later.facts.failed) {
+                let own = self.payments.by_id(id).filter(|own| own.sent.is_none() && own.status().is_unfinished());
+                if let Some(own) = own.filter(|_| flow == Flow::Withdrawal && later.facts.failed).cloned() {
+                    self.fail_payment(ctx, own);
+                }
                 continue;
             }
             let (key, receipt) =
@@ -70,21 +74,25 @@ impl Cell {
         if wallet.is_some_and(|wallet| wallet.available().max(wallet.owed()) + amount > MAX_BALANCE) {
             return Err(Refusal::InvalidAmount);
         }
-        let is_lost = wallet.is_none();
-        if is_lost {
-            self.create_account(now, account, LOST_ACCOUNT)?;
-            self.set_standing(ctx, account, Standing::Blocked);
-        }
         let reference = Reference::new(&id.to_string()).expect("an id has at most 53 visible characters");
         let call = NewPayment { id, flow, amount, reference, provider, currency, approve_above: Minor::ZERO };
         let sent = (flow == Flow::Withdrawal).then_some(now);
         let payment = Payment { sent, ..self.payments.draft(now, self.head.id, call) };
+        self.require_account_of(ctx, &payment)?;
         self.store_payment(ctx, payment.clone());
-        if is_lost {
-            let problem = "A restore has lost its account, which now has only the provider's payments and is blocked.";
-            self.open_payment_case(now, Rule::Payment, &payment, problem);
-        }
         Ok(payment)
+    }
+
+    /// Creates and blocks the payment's account if a restore has lost it, so that its number is not used again.
+    pub(super) fn require_account_of(&mut self, ctx: &mut ApplyContext<'_>, payment: &Payment) -> Result<(), Refusal> {
+        let account = payment.call.id.account;
+        if self.wallets.get(account).is_none() {
+            self.create_account(ctx.stamp, account, LOST_ACCOUNT)?;
+            self.set_standing(ctx, account, Standing::Blocked);
+            let problem = "A restore has lost its account, which now has only its payments and is blocked.";
+            self.open_payment_case(ctx.stamp, Rule::Payment, payment, problem);
+        }
+        Ok(())
     }
 
     pub(crate) fn has_used_provider(&self) -> bool {

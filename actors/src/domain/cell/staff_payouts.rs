@@ -69,6 +69,9 @@ impl Cell {
     pub(super) fn recover_staff_payouts(&mut self, ctx: &mut ApplyContext<'_>, latest: &Cell) {
         for later in latest.payments.all().filter(|payment| payment.is_by_staff()) {
             let call = &later.call;
+            if later.sent.is_some() {
+                self.require_account_of(ctx, later).expect("the later state of this cell has that account");
+            }
             let own = match (self.payments.by_id(call.id), self.wallets.get(call.id.account)) {
                 (Some(own), _) if own.status().is_unfinished() => own.clone(),
                 (None, Some(wallet)) if !later.facts.failed => {

@@ -74,6 +74,16 @@ pub fn prepare(
     audit(cut).map(|()| prepared)
 }
 
+/// Makes a [prepared](prepare) exchange wait for a reconciliation even if its cells show no payment through a provider.
+#[doc(hidden)]
+pub fn expect_provider(cut: &mut Cut<ExchangeMachine>) {
+    cut.change(0, |id, stamp, machine, _| {
+        if let Some(gap) = (id == CellId::META).then(|| Gap::of(machine.meta())).flatten() {
+            machine.apply(stamp, MetaOr::Meta(Gap { had_provider: true, ..gap }.put()), &mut Out::new([].into()));
+        }
+    });
+}
+
 /// Also returns the number of tokens that `latest` has revoked.
 fn without_revoked(meta: &Meta, latest: Option<&Meta>, forget: &[&str]) -> (Meta, u64) {
     let is_accounts = |value: &[u8]| matches!(plain::read(value), Ok(Principal::Account(_)));

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, io, path::PathBuf};
 use clap::Args;
 use stakehold_actors::{
     domain::{cell::Cell, format, payments::Currency},
-    shell::{Hold, kernel::machines},
+    shell::{Hold, kernel::machines, recovery},
 };
 use stakehold_raft::{
     CellId,
@@ -74,6 +74,9 @@ pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
     survivors.damage.iter().for_each(|damage| print_error(&format!("Warning: {damage}")));
     let make = machines(founding.cells, format::NEWEST, |id, cells| Cell::new(id, cells).for_clients());
     let (groups, cut) = survivors.replay(host, make).await.map_err(|why| refusal(&why))?;
+    if groups.is_empty() {
+        return Err(refusal("none of them has data"));
+    }
     print_error(&table(&groups));
     let mut cut = cut.map_err(|why| refusal(&why))?;
     let doubtful = Vec::from_iter(groups.iter().filter(|group| !group.has_quorum));
@@ -85,6 +88,9 @@ pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
     let at = stamps.min().or(groups.iter().map(|group| group.stamp).max()).unwrap_or_default();
     let hold = Hold { cluster: founding.cluster.to_string(), at };
     let prepared = successor::prepare(&mut cut, None, &hold).map_err(|why| refusal(&why))?;
+    if nodes.iter().any(|(config, _)| config.payments.generic.url.is_some() || config.payments.stripe.url.is_some()) {
+        recovery::expect_provider(&mut cut);
+    }
 
     let lost: BTreeSet<_> = doubtful.iter().flat_map(|group| &group.lost).collect();
     print_error(&format!(
@@ -93,6 +99,9 @@ pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
          checkpoints. If a disk of {} can still be read, add it instead of going on.",
         list(lost)
     ));
+    if options.no_log {
+        print_error("Warning: these nodes have no key for the ledger log. If the cluster had one, give --log-key.");
+    }
     if !yes {
         ask(io::stdin().lock()).map_err(|_| "Cancelled; nothing was written. --yes goes on without asking.")?;
     }

@@ -8,6 +8,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
+use stakehold_actors::domain::types::MarketId;
 
 use crate::support::{
     PROGRAM,
@@ -102,7 +103,7 @@ async fn one_disk_of_three_gives_back_every_bet_with_the_safeguards_of_a_restore
 async fn a_replica_that_lacks_what_other_cells_have_seen_is_refused() {
     let (mut site, market) = found_with_market(5).await;
     let groups = site.api(1).get("/v1/cluster/nodes").await["groups"].clone();
-    let cell = json!(site.api(1).get(&format!("/v1/markets/{market}")).await["cell"].to_string().trim_matches('"'));
+    let cell = json!(format!("c{}", MarketId(market).cell().unwrap()));
     let group = groups.as_array().unwrap().iter().find(|group| group["cells"].as_array().unwrap().contains(&cell));
     let voters: Vec<u16> = serde_json::from_value(group.unwrap()["voters"].clone()).unwrap();
     let [lost, also_lost, stale] = voters[..] else { panic!("{voters:?}") };

@@ -67,13 +67,14 @@ impl Report {
         let serve = |member: &crate::identity::founding::Member| {
             format!("  stakehold serve --config {dir}/{}/node.toml\n", member.id)
         };
+        let reopen = if made.log_key.is_some() { "  stakehold ctl log reopen --abandoned CHECKPOINTS\n" } else { "" };
         let first = made.founding.members.first().map_or("", |member| member.http.as_str());
         format!(
             "Cluster {cluster} is restored to {}, as cluster {}.\n\n{changes}\n{later}\
              {dir}/{REPORT_FILE} has the details. What happened after {} may be missing.\n\n\
-             Operator token (shown only now; keep it safe):\n  {token}\n\nStart each node:\n{}\n\
-             Stop the old cluster for good, reconcile the payments, and then:\n  \
-             export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={token}\n  \
+             Operator token (shown only now; keep it safe):\n  {token}\n\nStop the old cluster for good. Carry its \
+             settings over, and start each node:\n{}\nStart a shipper to a new place, reconcile any payments, and resume:\n  \
+             export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={token}\n{reopen}  \
              stakehold ctl cluster resume --stopped {cluster}",
             show::time(*at),
             made.founding.cluster,

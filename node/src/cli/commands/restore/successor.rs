@@ -76,8 +76,7 @@ pub async fn write(
     let text = if layout.json {
         report.with_cluster(init::json(layout, &made)).to_string()
     } else {
-        let reopen = if made.log_key.is_some() { "  stakehold ctl log reopen --abandoned CHECKPOINTS\n" } else { "" };
-        format!("{}\n{reopen}{}", report.text(layout, &made), made.encryption.advice(&layout.dir)).trim_end().into()
+        format!("{}\n{}", report.text(layout, &made), made.encryption.advice(&layout.dir)).trim_end().into()
     };
     tell(text).map_err(|sentence| format!("{sentence} Remove {} and run this again.", layout.dir.display()))
 }
