@@ -25,6 +25,8 @@
 //! openraft type appears in its public API.
 
 mod archive;
+#[doc(hidden)]
+pub mod backoff;
 pub mod backup;
 mod cell_set;
 mod consensus;

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::{
+    backoff::Backoff,
     host::{Alarm, Batcher, Group, ProposeError},
     ids::{CellId, NodeId},
     machine::Machine,
@@ -24,9 +25,8 @@ use crate::{
     seldom, timer,
 };
 
-/// Initial delay of the exponential backoff after a failed or repeatedly refused delivery.
-const MIN_BACKOFF: Duration = Duration::from_millis(10);
-const MAX_BACKOFF: Duration = Duration::from_millis(500);
+/// After a failed or repeatedly refused delivery.
+const BACKOFF: Backoff = Backoff::from_ms(10, 500);
 
 /// Number of election timeouts without a reply after which a stream restarts.
 const STALL_ELECTIONS: u32 = 6;
@@ -244,7 +244,7 @@ impl<M: Machine> OutboxSender<M> {
         }
         match pause {
             Some(failures) => {
-                let wait = MIN_BACKOFF.saturating_mul(1 << failures.clamp(1, 8).saturating_sub(1)).min(MAX_BACKOFF);
+                let wait = BACKOFF.after(failures.saturating_sub(1));
                 self.batcher.set_alarm_by(Alarm::Stream(from, to), wait);
             }
             None => self.batcher.mark_streams(from, [to]),

@@ -122,5 +122,9 @@ pub const MARKET_SAFEGUARDS: u16 = 12;
 #[doc(hidden)]
 pub const BOOK_SAFEGUARDS: u16 = 12;
 
+/// A new password keeps the login's known networks, and a reduction can leave less than the minimum stake.
+#[doc(hidden)]
+pub const CUSTOMER_ALLOWANCES: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

@@ -411,7 +411,9 @@ impl Refusal {
             Refusal::InvalidResult => {
                 "The result does not fit the market: name each live runner's win fraction, adding up to the number of winners."
             }
-            Refusal::InvalidReduction => "The reduction must leave nothing, or a size that a new order could have.",
+            Refusal::InvalidReduction => {
+                "The reduction must leave nothing, or a size that the rules of rounding allow."
+            }
             Refusal::InvalidAmount => "The amount must be a positive whole number of minor units within the limits.",
             Refusal::InvalidDefinition => {
                 "The market's definition is not valid: it needs distinct runners, winners, sensible limits, and a bet delay of at most 30 seconds."

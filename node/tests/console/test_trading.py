@@ -131,6 +131,16 @@ def test_a_search_leads_to_a_filled_slip(cluster, visit):
     expect(page.locator(".slip [data-side=LAY]").get_by_label("Price")).to_have_value("4.20")
 
 
+def test_a_market_without_an_event_name_shows_the_one_in_the_catalogue(cluster, visit):
+    event = next(cluster.ids)
+    cluster.call("PUT", f"/catalogue/events/{event}", json={"name": "Greenfield Cup"})
+    cluster.new_market(event=event, event_name="")
+    page = visit(cluster, "/markets", cluster.new_account())
+    page.get_by_label("Search").fill("greenfield")
+    page.get_by_role("link", name="Greenfield Cup").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Greenfield Cup")
+
+
 def test_final_and_unknown_markets_say_what_they_are(cluster, visit):
     market = cluster.new_market()
     cluster.post(f"/markets/{market}/settle", winners=[2], reference=f"settle{market}")

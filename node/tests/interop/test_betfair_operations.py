@@ -252,6 +252,7 @@ def test_a_repeated_or_refused_change_has_no_effect(cluster, ada):
     bet = {"betId": twice(api.place_orders, limit(size=10)).bet_id}
     assert twice(api.cancel_orders, bet | {"sizeReduction": 2}).size_remaining == 8
     assert twice(api.update_orders, bet | {"newPersistenceType": "PERSIST"}).persistence_type == "PERSIST"
+    assert api.update_orders(market, [bet | {"newPersistenceType": "PERSIST"}]).error_code == "NO_ACTION_REQUIRED"
     bet = {"betId": twice(api.replace_orders, bet | {"newPrice": 4}).bet_id}
     refused = api.replace_orders(market, [bet | {"newPrice": 4.001}, {"betId": 1, "newPrice": 5}])
     assert codes(refused) == ["BET_ACTION_ERROR", "INVALID_ODDS", "INVALID_BET_ID"]
@@ -259,6 +260,28 @@ def test_a_repeated_or_refused_change_has_no_effect(cluster, ada):
     assert stale.error_code == "INVALID_MARKET_VERSION"
     assert api.cancel_orders(market, [bet, bet]).error_code == "DUPLICATE_BETIDS"
     assert codes(api.cancel_orders(market, [bet, {"betId": 1}])) == ["PROCESSED_WITH_ERRORS", None, "INVALID_BET_ID"]
+
+
+def test_a_reduction_may_leave_less_than_the_minimum_stake_unless_rounding_pays(cluster, ada):
+    number = cluster.new_market()
+
+    def reduce(price, by):
+        bet = {"betId": place(ada, number, "LAY", price, 2), "sizeReduction": by}
+        return ada.betting.cancel_orders(f"1.{number}", [bet]).cancel_instruction_reports[0].error_code
+
+    assert [reduce(2, 1.5), reduce(1.19, 1.9), reduce(1.01, 1.5)] == [None, "INVALID_BET_SIZE", "INVALID_BET_SIZE"]
+
+
+def test_a_bet_on_a_removed_runner_and_a_stray_limit_order(cluster, ada):
+    runners = [{"id": runner, "name": str(runner)} for runner in (1, 2, 3)]
+    number = cluster.new_market(runners=runners, flags={"starting_price": True}, non_runners="COVERED")
+    cluster.post(f"/v1/markets/{number}/remove-runner", runner=3, factor=1000)
+    cluster.post(f"/v1/markets/{number}/open")
+    assert codes(ada.betting.place_orders(f"1.{number}", [limit(runner=3)])) == ["BET_ACTION_ERROR", "RUNNER_REMOVED"]
+    at_start = limit() | {"orderType": "MARKET_ON_CLOSE", "marketOnCloseOrder": {"liability": 10}}
+    assert ada.betting.place_orders(f"1.{number}", [at_start]).status == "SUCCESS"
+    (order,) = ada.betting.list_current_orders(market_ids=[f"1.{number}"]).orders
+    assert order.order_type == "MARKET_ON_CLOSE"
 
 
 def test_bad_input_changes_nothing(cluster, ada, post):

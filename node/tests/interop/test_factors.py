@@ -143,6 +143,17 @@ def test_a_passkey_enrols_and_logs_in(login, algorithm):
     expect_session(login, passkey.log_in(counter=1))
 
 
+def test_a_passkey_enrolled_with_a_pin_works_with_a_touch_and_is_not_enrolled_twice(login):
+    passkey = Authenticator(login)
+    success(passkey.enrol(flags=FLAG.UP | FLAG.UV))
+    response = passkey.log_in(counter=1)
+    expect_session(login, response)
+    assert response.headers["Cache-Control"] == "no-store"
+    options = webauthn.PublicKeyCredentialCreationOptions.from_dict(login.begin_enrolment("PASSKEY")["passkey"])
+    assert [known.id for known in options.exclude_credentials] == [passkey.id]
+    assert passkey.enrol().status_code == 400
+
+
 FAULTS = {
     "wrong origin": {"origin": "https://stakehold.example"},
     "origin on a subdomain": {"origin": "http://other.localhost"},

@@ -9,7 +9,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
+    ExportTraceServiceRequest,
+    ExportTraceServiceResponse,
+)
 
 from betfair import eventually
 
@@ -22,6 +25,8 @@ class Collector(ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Receiver)
         self.spans, self.logs, self.keys = [], [], set()
+        # The next answers to traces, as (status, body), and the requests that got them.
+        self.answers, self.answered = [], []
         self.is_answering = threading.Event()
         self.is_answering.set()
 
@@ -45,6 +50,15 @@ class Receiver(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.server.is_answering.wait()
         self.server.keys.add(self.headers["X-Key"])
+        if self.path == "/v1/traces" and self.server.answers:
+            status, answer = self.server.answers.pop()
+            self.server.answered.append(body)
+            self.send_response(status)
+            self.send_header("Retry-After", "1")
+            self.send_header("Content-Length", str(len(answer)))
+            self.end_headers()
+            self.wfile.write(answer)
+            return
         if self.path == "/v1/traces":
             for batch in ExportTraceServiceRequest.FromString(body).resource_spans:
                 node = attributes(batch.resource)["service.instance.id"]
@@ -136,14 +150,44 @@ def test_a_client_cannot_force_a_trace(nodes, collector):
     assert all(span.trace_id.hex() != forced for _, span in collector.spans)
 
 
+def dropped_spans(nodes):
+    pattern = r'otlp_records_total\{signal="traces",outcome="dropped"\} (\d+)'
+    return sum(int(re.search(pattern, nodes.http.get(f"{url}/metrics").text)[1]) for url in nodes.urls)
+
+
+@pytest.mark.parametrize("status", [429, 503])
+def test_a_batch_that_an_overloaded_collector_turns_away_is_sent_again(nodes, collector, status):
+    collector.answers.append((status, b""))
+    nodes.new_account()
+
+    def check_repeated():
+        assert not collector.answers
+        span = ExportTraceServiceRequest.FromString(collector.answered[-1]).resource_spans[0].scope_spans[0].spans[0]
+        assert span in [stored for _, stored in list(collector.spans)]
+
+    eventually(check_repeated)
+
+
+def test_spans_that_a_partial_success_rejects_count_as_dropped(nodes, collector):
+    before = dropped_spans(nodes)
+    collector.answers.append((200, ExportTraceServiceResponse(partial_success={"rejected_spans": 1}).SerializeToString()))
+    nodes.new_account()
+
+    def check_counted():
+        assert dropped_spans(nodes) == before + 1
+
+    eventually(check_counted)
+
+
 @pytest.mark.slow
 def test_a_hung_collector_fails_no_call_and_its_records_are_counted(nodes, collector):
     (account, _), market = nodes.new_account(), nodes.new_market()
 
+    before = dropped_spans(nodes)
+
     def check_dropped():
         bet(nodes, 0, account, market)
-        pattern = r'otlp_records_total\{signal="traces",outcome="dropped"\} [1-9]'
-        return re.search(pattern, nodes.http.get("/metrics").text)
+        return dropped_spans(nodes) > before
 
     with collector.hung():
         while not check_dropped():

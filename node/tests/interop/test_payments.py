@@ -152,6 +152,29 @@ def test_a_dispute_takes_what_stripe_has_withdrawn_whatever_its_status(node, pro
     assert [case["rule"] for case in node.get("/v1/cases")["cases"]] == ["chargeback"]
 
 
+@pytest.mark.parametrize(("amount", "logged"), [(10, "amount_too_small"), (500, "status=500")])
+def test_a_refusal_or_a_stored_error_fails_the_deposit_and_is_logged(node, amount, logged):
+    path = f"{Deposit(node).account}/payments/deposits"
+
+    def check_failed():
+        payment = node.post(path, amount=amount, reference="odd")
+        assert payment["status"] == "FAILED"
+        assert any(payment["id"] in line and logged in line for line in node.log(0).splitlines())
+
+    eventually(check_failed)
+
+
+def test_a_long_reconciliation_needs_no_events(node, provider):
+    deposit = Deposit(node)
+    deposit.pay()
+    httpx.post(f"{provider}/_config/settings", json={"is_all_old": True}).raise_for_status()
+    stripe.Refund.create(payment_intent=deposit.intent, amount=500)
+    node.post("/v1/payments/reconciliation", days=2)
+    assert deposit.available() == 5000
+    node.post("/v1/payments/reconciliation", days=60)
+    assert deposit.available() == 4500
+
+
 def test_a_time_out_cancels_the_payment_intent(node):
     deposit = Deposit(node)
     node.post(f"{deposit.account}/time-out", hours=24)

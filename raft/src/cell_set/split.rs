@@ -98,3 +98,33 @@ impl<M: Machine> CellSet<M> {
         self.departed.retain(|cell, _| is_pending(*cell) || has_reader(*cell));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replica::tests::cell;
+
+    fn of(cell: u16) -> Split {
+        Split { cells: [CellId(cell)].into(), voters: BTreeSet::new(), term: 1, index: cell.into() }
+    }
+
+    #[test]
+    fn only_a_present_cell_above_the_lowest_leaves_and_the_log_is_held_until_it_has_a_home() {
+        let mut set = CellSet::new([0, 1].map(cell));
+        [0, 1, 1, 2].into_iter().for_each(|cell| set.split(of(cell)));
+        assert_eq!((set.splits(), set.holds_log()), (&[of(1)][..], true));
+        set.complete_split(CellId(1));
+        assert!(!set.holds_log());
+    }
+
+    #[test]
+    fn a_snapshot_adds_only_the_splits_that_the_replica_has_missed() {
+        let [mut behind, mut ahead] = [(); 2].map(|()| CellSet::new([0, 1, 2].map(cell)));
+        behind.split(of(2));
+        behind.complete_split(CellId(2));
+        [2, 1].into_iter().for_each(|cell| ahead.split(of(cell)));
+        behind.install(ahead);
+        assert_eq!(behind.splits(), [of(2), of(1)]);
+        assert!(matches!(behind.pending_splits(), [PendingSplit { has_state: false, .. }]));
+    }
+}

@@ -248,9 +248,8 @@ impl RaftNetworkV2<Types> for Link {
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        const LIMIT: Duration = Duration::from_millis(500);
-        let delays = std::iter::successors(Some(Duration::from_millis(20)), |d| Some((*d * 2).min(LIMIT)));
-        Some(Backoff::new(delays))
+        let delays = crate::backoff::Backoff::from_ms(20, 500);
+        Some(Backoff::new((0..).map(move |pauses| delays.after(pauses))))
     }
 }
 

@@ -78,7 +78,7 @@ pub(super) fn check_superblock(data: &[u8], file: &str, identity: &[u8; 32], nod
     let cluster: &[u8] = &copy[12..44];
     if cluster != identity || owner != node {
         let name = |node: NodeId, cluster: &[u8]| {
-            let hex: String = cluster[..8].iter().map(|b| format!("{b:02x}")).collect();
+            let hex = hex::encode(&cluster[..8]);
             format!("node {} of cluster {hex}", node.0)
         };
         return Err(WalError::OtherOwner {

@@ -455,7 +455,7 @@ impl Run {
     /// What the cluster is founded with.
     fn record(&self) -> Record {
         let members = (1..=self.founders()).map(|n| (NodeId(n), String::new())).collect();
-        let operator_token_hash = TOKEN_HASH.map(|byte| format!("{byte:02x}")).concat();
+        let operator_token_hash = hex::encode(TOKEN_HASH);
         Record { operator_token_hash, cluster: "simulated".into(), members }
     }
 

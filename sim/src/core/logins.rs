@@ -54,7 +54,7 @@ impl Model {
             LoginAction::SetPassword { user, hash } => {
                 let password = Some((user, hash));
                 if password != self.password {
-                    *self = Self { password, ..Self::default() };
+                    *self = Self { password, networks: std::mem::take(&mut self.networks), ..Self::default() };
                 }
             }
             LoginAction::Disable => *self = Self::default(),

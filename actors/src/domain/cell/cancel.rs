@@ -91,9 +91,10 @@ impl Cell {
         if let (Some(by), Some(market)) = (reduction, self.market(market)) {
             market.check_rounding_of_rest(account, order, by, self.format)?;
         }
+        let format = self.format;
         let (cancelled, released) = self
             .on_market(ctx, market, TRADING, |market, changes| {
-                let cancelled = market.cancel(account, order, reduction, changes);
+                let cancelled = market.cancel_in(account, order, reduction, format, changes);
                 (cancelled, released(changes, account))
             })
             .ok_or(Refusal::UnknownMarket)?;

@@ -41,7 +41,11 @@ impl Cell {
             LoginAction::Redeem { .. } | LoginAction::Finish { factor: Some(FactorUse::RecoveryCode(_)), .. }
         );
         let record = self.login_record(holder, action);
-        let outcome = self.logins.apply(now, command);
+        let outcome = if self.format >= format::CUSTOMER_ALLOWANCES {
+            self.logins.apply_keeping_networks(now, command)
+        } else {
+            self.logins.apply(now, command)
+        };
         if outcome != LoginOutcome::Denied {
             if is_recovery {
                 self.hold_withdrawals(now, holder);
@@ -106,6 +110,7 @@ impl Cell {
             LoginQuery::Owner(name) => LoginOutcome::Owner(self.logins.owner(name)),
             LoginQuery::View(holder) => LoginOutcome::View(Box::new(self.login(holder)?)),
             LoginQuery::Enrolment(holder) => LoginOutcome::Enrolment(self.logins.enrolment(holder)),
+            LoginQuery::Factors(holder) => LoginOutcome::Factors(self.logins.factors(holder)),
         })
     }
 }

@@ -18,6 +18,18 @@ impl Market {
         reduction: Option<Minor>,
         out: &mut Changes,
     ) -> Result<Minor, Refusal> {
+        self.cancel_in(account, id, reduction, 0, out)
+    }
+
+    /// As [`cancel`](Self::cancel), by the rules of a format.
+    pub(crate) fn cancel_in(
+        &mut self,
+        account: AccountId,
+        id: OrderId,
+        reduction: Option<Minor>,
+        format: u16,
+        out: &mut Changes,
+    ) -> Result<Minor, Refusal> {
         self.begin(out);
         self.allows_changes()?;
         let number = self.own_resting(account, id)?;
@@ -29,7 +41,7 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         let left = remaining - amount;
-        if left.is_positive() && !self.could_be_placed(left, order.tick) {
+        if left.is_positive() && !self.may_remain(left, order.tick, format) {
             return Err(Refusal::InvalidReduction);
         }
         self.withdraw(number, amount, WithdrawReason::Cancelled, out);

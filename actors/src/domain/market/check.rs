@@ -165,9 +165,10 @@ impl Market {
             && (size >= d.min_stake || size.times(tick.price()) >= SMALL_STAKE_RETURN_MIN)
     }
 
-    /// Whether a new order at this price could have this size.
-    pub(super) fn could_be_placed(&self, size: Minor, tick: Tick) -> bool {
-        self.is_size_of_new_order(size, tick) && check_profit_ratio(size, tick).is_ok()
+    /// Whether a reduction can leave this size at this price.
+    pub(super) fn may_remain(&self, size: Minor, tick: Tick, format: u16) -> bool {
+        let ignores_minimum = format >= crate::domain::format::CUSTOMER_ALLOWANCES;
+        (ignores_minimum || self.is_size_of_new_order(size, tick)) && check_profit_ratio(size, tick).is_ok()
     }
 
     pub(super) fn exposure_if_open(&self, account: Option<u32>, checked: Checked, side: Side, size: Minor) -> Minor {

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use stakehold_raft::timer;
+use stakehold_raft::{backoff::Backoff, timer};
 use tokio::time::Instant;
 
 use super::{Driver, Error, Seen};
@@ -13,9 +13,8 @@ use crate::domain::money::payments::{Flow, PaymentCommand, PaymentId, PaymentVie
 const TICK: Duration = Duration::from_millis(200);
 /// Steps that run at once. Polls may use half, so that they do not delay new payments.
 const STEPS_MAX: usize = 16;
-/// The pause before a step is repeated doubles from the first to the last.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LAST_PAUSE: Duration = Duration::from_secs(300);
+/// Before a step is repeated.
+const BACKOFF: Backoff = Backoff::from_ms(1_000, 300_000);
 
 struct Attempts {
     /// `None` while one runs.
@@ -40,8 +39,8 @@ pub(super) async fn run(driver: Arc<Driver>) {
                 waiting.retain(|(step, payment)| {
                     let key = (payment.id, *step);
                     // A webhook usually comes before the first poll.
-                    let due = Some(if *step == Step::Fetch { now + FIRST_PAUSE } else { now });
-                    let known = earlier.remove(&key).unwrap_or(Attempts { due, pause: FIRST_PAUSE });
+                    let due = Some(if *step == Step::Fetch { now + BACKOFF.first } else { now });
+                    let known = earlier.remove(&key).unwrap_or(Attempts { due, pause: BACKOFF.first });
                     attempts.entry(key).or_insert(known).due.is_some_and(|due| due <= now)
                 });
                 waiting.sort_by_key(|(step, payment)| std::cmp::Reverse((*step, payment.created)));
@@ -49,7 +48,7 @@ pub(super) async fn run(driver: Arc<Driver>) {
             Some(key) = running.next() => {
                 if let Some(Attempts { due, pause }) = attempts.get_mut(&key) {
                     *due = Some(Instant::now() + *pause);
-                    *pause = (*pause * 2).min(LAST_PAUSE);
+                    *pause = BACKOFF.next(*pause);
                 }
             }
         }

@@ -35,7 +35,7 @@ impl Digests {
     /// The first eight bytes of the cell's hash at entry `applied` in hexadecimal, or an empty string.
     pub fn at(&self, cell: CellId, applied: u64) -> String {
         let current = self.latest.get(&cell).filter(|(index, _)| *index == applied);
-        current.iter().flat_map(|(_, digest)| &digest[..8]).map(|byte| format!("{byte:02x}")).collect()
+        current.iter().map(|(_, digest)| hex::encode(&digest[..8])).collect()
     }
 
     /// Hashes the small cells that have changed since their last hash and are now at rest.

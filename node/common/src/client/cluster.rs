@@ -16,6 +16,7 @@ use stakehold_actors::{
     domain::types::MarketId,
 };
 use stakehold_raft::CellId;
+use stakehold_raft::backoff::Backoff;
 use tokio::time::Instant;
 
 use crate::{
@@ -47,8 +48,7 @@ pub fn is_transient(error: &ClientError) -> bool {
 }
 
 /// Initial time for which an unresponsive node is tried last. It doubles with each further failure.
-const BACKOFF_MIN: Duration = Duration::from_secs(5);
-const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_ms(5_000, 60_000);
 
 /// A round-robin client over the known nodes of a cluster.
 #[derive(Debug, Default)]
@@ -65,22 +65,22 @@ struct NodeClient {
     /// The node id, if known.
     id: Option<u16>,
     client: Client,
-    backoff: Mutex<Backoff>,
+    backoff: Mutex<Pause>,
 }
 
 /// Exponential back-off for an unresponsive node, where every request would cost a timeout.
 #[derive(Debug)]
-struct Backoff {
+struct Pause {
     until: Option<Instant>,
     next_delay: Duration,
 }
 
 impl NodeClient {
     fn new(id: Option<u16>, client: Client) -> Self {
-        Self { id, client, backoff: Mutex::new(Backoff { until: None, next_delay: BACKOFF_MIN }) }
+        Self { id, client, backoff: Mutex::new(Pause { until: None, next_delay: BACKOFF.first }) }
     }
 
-    fn backoff(&self) -> MutexGuard<'_, Backoff> {
+    fn backoff(&self) -> MutexGuard<'_, Pause> {
         self.backoff.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -102,10 +102,10 @@ impl NodeClient {
                 // Concurrent requests fail together and count as one failure.
                 if backoff.until.is_none_or(|until| now >= until) {
                     backoff.until = Some(now + backoff.next_delay);
-                    backoff.next_delay = (backoff.next_delay * 2).min(BACKOFF_MAX);
+                    backoff.next_delay = BACKOFF.next(backoff.next_delay);
                 }
             }
-            _ if backoff.until.is_some() => *backoff = Backoff { until: None, next_delay: BACKOFF_MIN },
+            _ if backoff.until.is_some() => *backoff = Pause { until: None, next_delay: BACKOFF.first },
             _ => {}
         }
     }
@@ -285,7 +285,7 @@ mod tests {
         }
         node.record_outcome(&Ok(()));
         node.record_outcome(&silent);
-        tokio::time::advance(BACKOFF_MIN).await;
+        tokio::time::advance(BACKOFF.first).await;
         assert!(!node.in_backoff());
         node.record_outcome::<()>(&Err(ClientError::Api(ApiError::Unavailable)));
         assert!(!node.in_backoff(), "it answered");

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hyper::HeaderMap;
 use serde::Deserialize;
+use stakehold_raft::backoff::Backoff;
 
 use super::{
     ClientError, HttpClient, Target,
@@ -16,8 +17,7 @@ use super::{
 
 /// Three missed heartbeats mean that the node is down or frozen.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff::from_ms(100, 5_000);
 /// Consecutive heartbeats that report a stalled cell before another node is tried.
 const STALLED_HEARTBEATS_MAX: u32 = 3;
 
@@ -160,7 +160,7 @@ impl Follower {
                         error => error.to_string(),
                     };
                     tracing::warn!(node = self.nodes[0].address(), reason, "the event stream failed; reconnecting");
-                    self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
+                    self.backoff = BACKOFF.next(self.backoff);
                     self.leave_node();
                 }
                 Err(error) => {

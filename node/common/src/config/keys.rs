@@ -112,6 +112,7 @@ pub const KEYS: &[Key] = &[
         "The origin at which people sign in with passkeys, such as https://exchange.example.org; localhost if empty",
     ),
     key("login_threads", Kind::Integer { min: 1, max: 32 }, "1", "Threads that check passwords and passkeys"),
+    key("refuse_common_passwords", Kind::Boolean, "false", "Refuse a new password that is very common"),
     key(
         "limits.connections_per_address",
         Kind::Integer { min: 0, max: 1_000_000_000 },

@@ -180,6 +180,7 @@ struct Raw {
     trusted_proxies: String,
     passkey_origin: String,
     login_threads: usize,
+    refuse_common_passwords: bool,
     currency: String,
     currency_decimals: u8,
     #[serde(default)]
@@ -350,6 +351,7 @@ impl Config {
                 trusted_proxies: access::trusted_proxies(&raw.trusted_proxies)?,
                 connections_per_address: raw.limits.connections_per_address,
                 login_threads: raw.login_threads,
+                refuse_common_passwords: raw.refuse_common_passwords,
                 passkey_origin: access::passkey_origin(&raw.passkey_origin)?,
             },
             exchange_api,
@@ -489,13 +491,19 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
         (Kind::Origins | Kind::Networks | Kind::List, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
             return Ok(entries.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",").into());
         }
-        (Kind::Word(words), Value::String(text)) => words.contains(&text.as_str()),
+        (Kind::Word(words), Value::String(text)) => {
+            match words.iter().find(|word| word.eq_ignore_ascii_case(text.trim())) {
+                Some(&word) => return Ok(word.into()),
+                None => false,
+            }
+        }
+        (Kind::AutoOrCount { .. }, Value::String(text)) if text.eq_ignore_ascii_case("auto") => {
+            return Ok("auto".into());
+        }
         (Kind::AutoOrCount { max }, Value::Integer(n)) if usize::try_from(*n).is_ok_and(|n| n <= max) => {
             return Ok(n.to_string().into());
         }
-        (Kind::AutoOrCount { max }, Value::String(text)) => {
-            text == "auto" || text.parse().is_ok_and(|n: usize| n <= max)
-        }
+        (Kind::AutoOrCount { max }, Value::String(text)) => text.parse().is_ok_and(|n: usize| n <= max),
         _ => false,
     };
     if fits {
@@ -509,7 +517,7 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
 fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
         Kind::Integer { .. } | Kind::AutoOrCount { .. } => text.parse().ok().map(Value::Integer),
-        Kind::Boolean => text.parse().ok().map(Value::Boolean),
+        Kind::Boolean => text.to_ascii_lowercase().parse().ok().map(Value::Boolean),
         Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins | Kind::Networks | Kind::List => None,
     };
     check_value(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)

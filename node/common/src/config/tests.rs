@@ -20,6 +20,15 @@ fn front_end_threads_are_automatic_or_a_bounded_number() {
 }
 
 #[test]
+fn words_ignore_case() {
+    let read = |text, flag| parse(text, &[("tls.http", flag)]).map(|config| format!("{config:?}")).unwrap();
+    assert_eq!(
+        read("node = 1\nlog.format = 'JSON'\ndefault_non_runners = 'Covered'\nfrontend_threads = 'Auto'", "True"),
+        read("node = 1\nlog.format = 'json'\ndefault_non_runners = 'COVERED'\nfrontend_threads = 'auto'", "true"),
+    );
+}
+
+#[test]
 fn only_an_explicit_setting_pins_the_format() {
     let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
     assert!(held("node = 1\nformat = 7", &[]) && held("node = 1", &[("format", "5")]));

@@ -48,7 +48,7 @@ impl KeyFile {
             return Err(KeyFileError::TooLarge);
         }
         let mut file = Self { lines: Vec::new() };
-        let text = decode(bytes).replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n");
+        let text = plain_text(bytes);
         for (line, text) in (1..).zip(text.lines()) {
             let word = text.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']);
             let not_a_key = KeyFileError::NotAKey { line, characters: word.chars().count() };
@@ -63,7 +63,7 @@ impl KeyFile {
 
     /// Appends a key, which becomes the current one.
     pub fn add(&mut self, key: Key) -> Result<(), KeyFileError> {
-        let digits: String = key.secret().iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = hex::encode(key.secret());
         self.lines.push((format!("{digits}  # id {}", key.id()), Some(key)));
         self.check()
     }
@@ -102,6 +102,12 @@ pub fn generate_key(entropy: &dyn Entropy) -> Key {
 pub(super) fn parse_key(word: &str) -> Option<Key> {
     let hexadecimal = blake3::Hash::from_hex(word).ok().map(<[u8; 32]>::from);
     hexadecimal.or_else(|| BASE64_STANDARD.decode(word).ok()?.try_into().ok()).map(Key::new)
+}
+
+/// As [`decode`], without byte order marks and with `\n` for every kind of line end.
+#[doc(hidden)]
+pub fn plain_text(bytes: &[u8]) -> String {
+    decode(bytes).replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// UTF-16 is recognised by its byte order mark, or by the zero byte of its first character.

@@ -59,6 +59,28 @@ fn put(path: &Path, contents: &[u8], mode: u32, prepare: impl FnOnce(&File) -> i
     sync_parent(path)
 }
 
+/// As [`read_until`](io::BufRead::read_until) a line end, which may be LF, CR LF or CR.
+///
+/// # Errors
+/// If the input fails.
+#[doc(hidden)]
+pub fn read_line(input: &mut impl io::BufRead, line: &mut Vec<u8>) -> io::Result<usize> {
+    let before = line.len();
+    loop {
+        let buffer = input.fill_buf()?;
+        let length = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r')).map_or(buffer.len(), |end| end + 1);
+        line.extend(&buffer[..length]);
+        input.consume(length);
+        let is_whole = match line[before..].last() {
+            Some(b'\r') => input.fill_buf()?.first() != Some(&b'\n'),
+            last => last == Some(&b'\n'),
+        };
+        if is_whole || length == 0 {
+            return Ok(line.len() - before);
+        }
+    }
+}
+
 /// Removes a file if it exists.
 ///
 /// # Errors

@@ -115,7 +115,21 @@ async function attempt(method, path, body, options) {
 export function get(path, query = {}) {
   const given = Object.entries(query).filter(([, value]) => value != null && value !== "");
   const text = String(new URLSearchParams(given.map(([name, value]) => [name, String(value)])));
-  return send("GET", text ? `${path}?${text}` : path);
+  return send("GET", text ? `${path}?${text}` : path).then(nameEvents);
+}
+
+/**
+ * Gives a market without an `event_name`, or those of a list, their event's name in the catalogue.
+ * @param {any} body @returns {Promise<any>}
+ */
+export async function nameEvents(body) {
+  const markets = Array.isArray(body?.markets) ? body.markets : [body];
+  await Promise.all(markets.map(async (/** @type {any} */ market) => {
+    if (market?.event_name !== "") return;
+    const event = market.event_details ?? await send("GET", `/catalogue/events/${market.event}`).catch(() => null);
+    market.event_name = event?.name ?? "";
+  }));
+  return body;
 }
 
 /**

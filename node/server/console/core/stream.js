@@ -3,7 +3,7 @@
 // A browser opens only six HTTP/1.1 connections to a host, so a hidden tab closes its stream. A new stream does not
 // resume: it starts with images, and `connected` tells the screens to read the account's state again.
 
-import { get, request, sleep } from "./api.js";
+import { get, nameEvents, request, sleep } from "./api.js";
 import { Book } from "./book.js";
 import { messageOf } from "./format.js";
 import { changed, emit, store } from "./store.js";
@@ -87,6 +87,7 @@ async function read(path, attempt) {
     timer = watchdog();
     // A market that was followed during the upgrade to format 11 has no definition in its image.
     if (event === "image") data.definition ??= await get(`/markets/${data.market}`);
+    if (data.definition) await nameEvents(data.definition);
     if (attempt.signal.aborted) return;
     if (event === "image") awaited.delete(data.market);
     apply(event, data);

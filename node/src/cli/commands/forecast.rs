@@ -20,7 +20,7 @@ pub enum ForecastCommand {
 /// Replay the forecast over recorded load, and count overloaded minutes and node-hours.
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Times in the files are UTC unless they have an offset. Load before the period serves as history.
+Times in the files are UTC unless they have an offset or a column named `timezone`. Load before the period serves as history.
 
 Example:
   stakehold forecast backtest requests.csv fixtures.csv --capacity 60000 --lead-minutes 10")]
@@ -50,6 +50,9 @@ pub struct BacktestArgs {
     /// End of the period, which is excluded. Defaults to the end of the last event's day, or of the trace.
     #[arg(long, value_name = "TIME", value_parser = bound)]
     to: Option<Minute>,
+    /// The order of day and month in dates with slashes, if the files do not show it.
+    #[arg(long, value_enum, value_name = "ORDER", ignore_case = true)]
+    date_order: Option<files::DateOrder>,
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -62,8 +65,8 @@ fn bound(text: &str) -> Result<Minute, String> {
 /// # Errors
 /// If a file is unusable, or the period is not within the trace.
 pub fn run(ForecastCommand::Backtest(args): &ForecastCommand) -> Result<(), String> {
-    let load = files::read(&args.trace, files::trace)?;
-    let calendar = files::read(&args.calendar, files::calendar)?;
+    let load = files::read(&args.trace, |bytes| files::trace_with(bytes, args.date_order))?;
+    let calendar = files::read(&args.calendar, |bytes| files::calendar_with(bytes, args.date_order))?;
     let policy = Policy {
         capacity: args.capacity,
         nodes_min: args.min_nodes,

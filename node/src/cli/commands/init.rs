@@ -424,6 +424,7 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
         ("payments.staff_payouts", "true".into()),
         ("payments.approve_unplayed", "true".into()),
         ("default_firm_delay", "true".into()),
+        ("refuse_common_passwords", "true".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

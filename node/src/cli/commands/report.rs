@@ -1,7 +1,9 @@
 //! `stakehold report`: writes one of the regulator's reports as CSV.
 
 use std::{
+    fs::OpenOptions,
     io::{self, BufWriter, Write},
+    os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
 };
 
@@ -10,6 +12,7 @@ use clap::Args;
 use super::ctl::parse;
 use crate::{
     client::{Target, target::Sources},
+    sys::files,
     tools::report::{self, Kind, Period, Report, ReportError, live},
 };
 
@@ -58,6 +61,12 @@ pub async fn run(args: &ReportArgs) -> Result<(), String> {
         };
     };
     let unwritable = |error: io::Error| format!("{} cannot be written: {}.", path.display(), error.kind());
+    // Renaming would replace a link, a pipe or a device.
+    let path = &path.canonicalize().ok().filter(|target| target.is_file()).unwrap_or_else(|| path.clone());
+    if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(files::SECRET).open(path);
+        return write(args, period, &mut file.map_err(unwritable)?).await.map_err(|error| error.to_string());
+    }
     let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new("."))).map_err(unwritable)?;
     write(args, period, &mut file).await.map_err(|error| error.to_string())?;
     file.persist(path).map(drop).map_err(|failed| unwritable(failed.error))

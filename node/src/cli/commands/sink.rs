@@ -149,10 +149,12 @@ fn system_bundle() -> Option<PathBuf> {
 fn sasl_config(args: &KafkaArgs, from_environment: Option<String>) -> Result<Option<SaslConfig>, String> {
     let (Some(mechanism), Some(username)) = (args.sasl, &args.username) else { return Ok(None) };
     let password = args.password_file.as_deref().map(read).transpose()?.or(from_environment).unwrap_or_default();
-    // Spaces can be part of a password.
     let password = password.trim_end_matches(['\r', '\n']);
     if password.is_empty() || password.contains(char::is_control) {
         return Err(format!("--sasl needs a password of one line, in --password-file or {PASSWORD_VARIABLE}."));
+    }
+    if password.trim() != password {
+        tracing::warn!("the SASL password begins or ends with a space, which counts as part of it");
     }
     let credentials = Credentials::new(username.clone(), password.into());
     Ok(Some(match mechanism {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::{
     eventually,
@@ -87,6 +87,18 @@ async fn a_dead_node_is_replaced_and_an_edge_serves_bets_and_books() {
     let book = edge.get(&format!("/v1/markets/{market}/book")).await;
     let cached = format!("/v1/markets/{market}/book?cached=1");
     eventually("the cached book is current", async || edge.get(&cached).await["runners"] == book["runners"]).await;
+
+    // Only the storage node raises the alert.
+    site.kill(5);
+    let api = site.api(4);
+    api.ok("POST", "/v1/cluster/settings", json!({"absent_after_s": 5})).await;
+    let absent = |list: Value| list["nodes"].as_array().unwrap().iter().filter(|node| node["absent"] == true).count();
+    eventually("both are absent", async || absent(api.get("/v1/cluster/nodes").await) == 2).await;
+    let metrics = api.request("GET", "/metrics", &Value::Null).await.unwrap().into_body();
+    let metrics = http_body_util::BodyExt::collect(metrics).await.unwrap().to_bytes();
+    for (member, value) in [(1, 1), (5, 0)] {
+        assert!(String::from_utf8_lossy(&metrics).contains(&format!("member_absent{{member=\"n{member}\"}} {value}")));
+    }
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ async fn trade(exchange: &Exchange) -> Value {
     let instant = json!({"amount": 45, "reference": "+w2"});
     operator.post(&format!("/v1/accounts/{}/withdraw", payment["account"]), instant).await;
     backer.post("/v1/accounts/me/time-out", json!({"hours": 24})).await;
-    operator.post("/v1/cases", json!({"rule": "traffic", "at": 1, "summary": " =A1"})).await;
+    operator.post("/v1/cases", json!({"rule": "traffic", "at": 1, "summary": " =A1\u{202e}"})).await;
     eventually("all money has arrived", async || operator.get("/v1/audit").await["in_flight"] == 0).await;
     operator.get("/v1/audit").await
 }
@@ -91,7 +91,7 @@ async fn totals_equal_the_audit_and_text_stays_text() {
         (&results, r#","'=1+1",SETTLED,1,"B, ""b"" (2)",10.01"#),
         (&voids, r#",RESETTLED,2,"'@A (1)","#),
         (&voids, r#",NON_RUNNER,0,"C (3), factor 10.000 %","#),
-        (&cases, r#","' =A1","#),
+        (&cases, r#","' =A1\u{202e}","#),
         (&of("acts"), r#",operator,"resettle","#),
     ] {
         assert!(csv.contains(text), "{text} is not in\n{csv}");
@@ -106,6 +106,23 @@ async fn totals_equal_the_audit_and_text_stays_text() {
         assert_eq!(exported, report(&auditor, &[kind, "--export", &export]));
         assert_eq!(without_period(&exported), without_period(live));
     }
+    let [link, file, pipe] = ["link", "file", "pipe"].map(|name| dir.path().join(name));
+    let write_to =
+        |path: &std::path::Path| report(&auditor, &["voids", "--export", &export, "-o", path.to_str().unwrap()]);
+    let expected = report(&auditor, &["voids", "--export", &export]);
+    std::os::unix::fs::symlink(&file, &link).unwrap();
+    // The link's target is missing at first.
+    for _ in 0..2 {
+        write_to(&link);
+        assert!(link.is_symlink() && std::fs::read_to_string(&file).unwrap() == expected);
+    }
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let reader = std::thread::spawn({
+        let pipe = pipe.clone();
+        || std::fs::read_to_string(pipe).unwrap()
+    });
+    write_to(&pipe);
+    assert!(!pipe.is_file() && reader.join().unwrap() == expected);
     let scan = Command::new(PROGRAM).args(["watch", "scan", &export, "--json"]).output().unwrap();
     assert!(
         serde_json::from_slice::<Value>(&scan.stdout).unwrap()["events"].as_u64() > Some(wagers.lines().count() as u64)

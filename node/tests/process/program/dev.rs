@@ -96,7 +96,7 @@ fn settled_markets_are_replaced_and_a_restart_keeps_a_suspension() {
             dev.markets(1).into_iter().filter(|market| market["event"] == event && market["status"] == status);
         markets.map(|market| market["market"].clone()).collect()
     };
-    let (dev, cricket) = (Dev::start(data.path(), &ports), 7_700_000_006);
+    let (dev, cricket) = (Dev::start(data.path(), &ports), 1_700_000_006);
     let mut suspended = Vec::new();
     for (event, next) in [(1, 1), (cricket, cricket + 10)] {
         until("the market is open", || !find(&dev, event, "OPEN").is_empty());

@@ -140,6 +140,10 @@ async fn staff_join_through_ctl() {
     let token =
         operator.ctl_text(&["login", "--reset-code", added["code"].as_str().unwrap(), "--password-file", &file]);
     let trader = operator.with_token(&token.trim().into());
+    let spaced = directory.path().join("spaced").display().to_string();
+    std::fs::write(&spaced, format!("{PASSWORD} \n")).unwrap();
+    let refused = operator.ctl(&["login", "trader-1", "--password-file", &spaced]);
+    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("ends with a space"));
     assert!(trader.ctl_text(&["whoami"]).contains("none until you add a second factor"));
     let (status, refused) = trader.send("GET", "/v1/markets", &json!({})).await;
     assert!(status == 403 && refused["error"]["message"].as_str().unwrap().contains("second factor"), "{refused}");

@@ -317,7 +317,9 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         let left = remaining - amount;
-        let fits = left == 0 || self.may_be_new(left, price) && super::rules::liability(left, price) > 0;
+        let is_large_enough =
+            format >= stakehold_actors::domain::format::CUSTOMER_ALLOWANCES || self.may_be_new(left, price);
+        let fits = left == 0 || is_large_enough && super::rules::liability(left, price) > 0;
         let is_judged = format >= NO_WAY_AROUND_ROUNDING && self.orders[at].side == Side::Lay && left > 0;
         if !fits || is_judged && self.pays_too_little(left, price) {
             return Err(Refusal::InvalidReduction);

@@ -47,6 +47,11 @@ impl Lockout {
         self.networks.truncate(NETWORKS_MAX);
     }
 
+    /// The same networks, and no failures.
+    pub fn lifted(&self) -> Self {
+        Self { networks: self.networks.clone(), ..Self::default() }
+    }
+
     /// False before the first login, when no network is known.
     pub fn is_new(&self, network: Network) -> bool {
         !self.networks.is_empty() && !self.networks.contains(&network)

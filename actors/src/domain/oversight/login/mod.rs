@@ -186,6 +186,7 @@ pub enum LoginQuery {
     Owner(NameKey),
     View(Holder),
     Enrolment(Holder),
+    Factors(Holder),
 }
 
 impl LoginRequest {
@@ -197,7 +198,9 @@ impl LoginRequest {
                 _ => command.holder.cell(cells),
             },
             Self::Read(LoginQuery::Owner(name)) => of_name(name),
-            Self::Read(LoginQuery::View(holder) | LoginQuery::Enrolment(holder)) => holder.cell(cells),
+            Self::Read(LoginQuery::View(holder) | LoginQuery::Enrolment(holder) | LoginQuery::Factors(holder)) => {
+                holder.cell(cells)
+            }
         }
     }
 }
@@ -229,6 +232,7 @@ pub enum LoginOutcome {
         id: u32,
         is_first: bool,
     },
+    Factors(Vec<Factor>),
 }
 
 /// A login, without its secrets.

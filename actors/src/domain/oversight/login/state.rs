@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    Asker, CHALLENGE_MS, Digest, Enrolment, FactorUse, Holder, Key, LoginAction, LoginCommand, LoginOutcome, LoginView,
-    NameKey, PasswordHash, Profile, RESET_MS, Session, UserName, factors::Factors, keys::Keys, password::Password,
+    Asker, CHALLENGE_MS, Digest, Enrolment, Factor, FactorUse, Holder, Key, LoginAction, LoginCommand, LoginOutcome,
+    LoginView, NameKey, PasswordHash, Profile, RESET_MS, Session, UserName, factors::Factors, keys::Keys,
+    password::Password,
 };
 use crate::domain::containers::buckets::Buckets;
 
@@ -62,6 +63,22 @@ impl Logins {
         outcome.unwrap_or(LoginOutcome::Denied)
     }
 
+    /// As [`apply`](Self::apply), but a new password takes over the known networks of the one that it replaces.
+    pub(in crate::domain) fn apply_keeping_networks(&mut self, now: Stamp, command: LoginCommand) -> LoginOutcome {
+        let holder = command.holder;
+        let old = self.holders.get(&holder).and_then(|login| login.password.as_ref());
+        let old = old.filter(|_| matches!(command.action, LoginAction::SetPassword { .. }));
+        let old = old.map(|old| ((old.user.clone(), old.hash), old.lockout.lifted()));
+        let outcome = self.apply(now, command);
+        if let Some((credentials, lockout)) = old
+            && let Some(new) = &mut self.login(holder).password
+            && (new.user.clone(), new.hash) != credentials
+        {
+            new.lockout = lockout;
+        }
+        outcome
+    }
+
     pub(in crate::domain) fn disable(&mut self, holder: Holder) {
         self.login(holder).disable();
     }
@@ -92,6 +109,10 @@ impl Logins {
 
     pub(in crate::domain) fn enrolment(&self, holder: Holder) -> Option<Enrolment> {
         self.holders.get(&holder)?.factors.enrolment.clone()
+    }
+
+    pub(in crate::domain) fn factors(&self, holder: Holder) -> Vec<Factor> {
+        self.holders.get(&holder).map(|login| login.factors.all.clone()).unwrap_or_default()
     }
 
     /// Without the holder's standing, hold and roles.

@@ -1,5 +1,5 @@
-//! A second reader for request bodies that `serde_json` rejects. It accepts other spellings of the same value and
-//! describes errors in JSON's terms:
+//! A second reader for requests that `serde_json` rejects. It accepts other spellings of the same value and describes
+//! errors in JSON's terms:
 //!
 //! - `null` in a known field is the same as omitting the field.
 //! - `350.0` and `3.5e2` are the integer 350. The digits are converted exactly, never through a float.
@@ -18,9 +18,54 @@ use serde::{
 };
 use serde_json::{Error, value::RawValue};
 
+use self::Dialect::{Betfair, Native};
+use crate::protocol::decimal;
+
+/// Members of one object, apart from those that are `null` and skipped.
+const MEMBERS_MAX: usize = 64;
+/// Characters of the client's text that a message in the Betfair dialect repeats.
+const SHOWN_CHARS_MAX: usize = 40;
+/// The Jaro-Winkler similarity from which an unknown field counts as a misspelling.
+const MISSPELT: f64 = 0.93;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dialect {
+    /// An unknown or repeated field is an error, even if it is `null`.
+    Native,
+    /// - Numbers and booleans may be quoted, and text may be a number.
+    /// - A single value stands for a list of one, and `[]` for an empty object.
+    /// - Field names and words are compared without case and underscores.
+    /// - With `deny_unknown_fields`, an unknown field is an error only if it resembles a known one, or if the struct is
+    ///   renamed to `Closed`. That is for objects whose meaning widens when a field is dropped, such as filters.
+    Betfair,
+}
+
 /// A deserializer over one syntactically valid JSON value.
-#[derive(Clone, Copy)]
-pub struct Lenient<'a>(pub &'a RawValue);
+#[derive(Clone, Copy, Debug)]
+pub struct Lenient<'a>(pub &'a RawValue, pub Dialect);
+
+/// Reads a word of an enumeration from a query or a command line.
+pub fn word<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, Error> {
+    T::deserialize(Lenient(&serde_json::value::to_raw_value(text.trim())?, Native))
+}
+
+/// A scalar's text without quotes and surrounding spaces.
+pub fn bare(raw: &RawValue) -> &str {
+    raw.get().trim_matches('"').trim()
+}
+
+/// The message of the Betfair dialect.
+pub fn mismatch(expected: &str, raw: &RawValue) -> String {
+    format!("expected {expected}, not {:.SHOWN_CHARS_MAX$}", raw.get())
+}
+
+/// The one of `names` that `given` spells, without case and underscores.
+fn spelt(names: &[&'static str], given: &str) -> Option<&'static str> {
+    fn letters(name: &str) -> impl Iterator<Item = u8> {
+        name.bytes().filter(|byte| *byte != b'_').map(|byte| byte.to_ascii_lowercase())
+    }
+    names.iter().copied().find(|name| letters(name).eq(letters(given)))
+}
 
 impl<'a> Lenient<'a> {
     fn is_null(self) -> bool {
@@ -28,51 +73,34 @@ impl<'a> Lenient<'a> {
     }
 
     fn parse<T: Deserialize<'a>>(self, expected: &str) -> Result<T, Error> {
-        T::deserialize(self.0).map_err(|_| self.mismatch(expected))
+        T::deserialize(self.0).map_err(|_| self.expected(expected))
     }
 
-    fn mismatch(self, expected: &str) -> Error {
+    fn expected(self, what: &str) -> Error {
         let text = self.0.get();
         let (kind, shown) = match text.bytes().next() {
+            _ if self.1 == Betfair => return Error::custom(mismatch(what, self.0)),
             Some(b'{') => ("an object", ""),
             Some(b'[') => ("an array", ""),
             Some(b'"') => ("the string ", text),
             _ => ("", text),
         };
-        Error::custom(format_args!("expected {expected}, not {kind}{shown}"))
+        Error::custom(format_args!("expected {what}, not {kind}{shown}"))
     }
 
     fn integer<T: TryFrom<i128>>(self) -> Result<T, Error> {
         let text = self.0.get();
         // Serialisers write `25.0`. A person who writes `25.00` probably means 2500 minor units.
-        if text.ends_with(".00") {
-            return Err(self.mismatch("a whole number without decimal places"));
+        if self.1 == Native && text.ends_with(".00") {
+            return Err(self.expected("a whole number without decimal places"));
         }
-        let value = whole_number(text).ok_or_else(|| self.mismatch("a whole number"))?;
-        let direction = if value < 0 { "small" } else { "large" };
-        T::try_from(value).map_err(|_| Error::custom(format_args!("{text} is too {direction}")))
+        let value = decimal::whole(text).filter(|_| self.1 == Betfair || !text.starts_with('"'));
+        let value = value.ok_or_else(|| self.expected("a whole number"))?;
+        T::try_from(value).map_err(|_| match self.1 {
+            Native => Error::custom(format_args!("{text} is too {}", if value < 0 { "small" } else { "large" })),
+            Betfair => self.expected(if value < 0 { "a larger number" } else { "a smaller number" }),
+        })
     }
-}
-
-/// Reads a word of an enumeration from a query or a command line.
-pub fn word<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, Error> {
-    T::deserialize(Lenient(&serde_json::value::to_raw_value(text.trim())?))
-}
-
-/// The value of a JSON number without a fractional part, saturating.
-fn whole_number(text: &str) -> Option<i128> {
-    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let digits = format!("{whole}{fraction}");
-    let significant = digits.trim_end_matches('0');
-    let append = |value: i128, digit: char| Some(value.saturating_mul(10).saturating_add(digit.to_digit(10)?.into()));
-    let value = significant.chars().try_fold(0, append)?;
-    if value == 0 {
-        return Some(0);
-    }
-    let zeros = i64::from(exponent.parse::<i32>().ok()?) + whole.len() as i64 - significant.len() as i64;
-    Some(sign * value.saturating_mul(10_i128.saturating_pow(zeros.try_into().ok()?)))
 }
 
 macro_rules! integers {
@@ -92,13 +120,20 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
         f32 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
     }
 
-    /// Requests use this only for times, which are strings or unsigned integers.
+    /// Native requests use this only for times, which are strings or unsigned integers.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        if self.0.get().starts_with('"') { self.deserialize_str(visitor) } else { self.deserialize_u64(visitor) }
+        match self.1 {
+            Native if self.0.get().starts_with('"') => self.deserialize_str(visitor),
+            Native => self.deserialize_u64(visitor),
+            Betfair => self.0.deserialize_any(visitor),
+        }
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_bool(self.parse("true or false")?)
+        match spelt(&["true", "1", "false", "0"], bare(self.0)).filter(|_| self.1 == Betfair) {
+            Some(word) => visitor.visit_bool(matches!(word, "true" | "1")),
+            None => visitor.visit_bool(self.parse("true or false")?),
+        }
     }
 
     fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -106,7 +141,12 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_string(self.parse("a Unicode string")?)
+        match (self.1, self.0.get().bytes().next()) {
+            (Native, _) => visitor.visit_string(self.parse("a Unicode string")?),
+            (Betfair, Some(b'"')) => self.0.deserialize_str(visitor),
+            (Betfair, Some(b'-' | b'0'..=b'9')) => visitor.visit_borrowed_str(self.0.get()),
+            (Betfair, _) => Err(self.expected("a string")),
+        }
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -117,31 +157,37 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
         if self.is_null() { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_newtype_struct(self)
+    /// `RawValue` asks for itself through this method.
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, Error> {
+        match self.1 {
+            Native => visitor.visit_newtype_struct(self),
+            Betfair => self.0.deserialize_newtype_struct(name, visitor),
+        }
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        let items: Vec<&RawValue> = self.parse("an array")?;
-        visitor.visit_seq(SeqDeserializer::new(items.into_iter().map(Lenient)))
+        let is_single = self.1 == Betfair && !self.0.get().starts_with('[');
+        let items = if is_single { vec![self.0] } else { self.parse("an array")? };
+        visitor.visit_seq(SeqDeserializer::new(items.into_iter().map(|item| Lenient(item, self.1))))
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let members: BTreeMap<String, &RawValue> = self.parse("an object")?;
-        let members = members.into_iter().map(|(key, value)| (key, Lenient(value)));
+        let members = members.into_iter().map(|(key, value)| (key, Lenient(value, self.1)));
         visitor.visit_map(MapDeserializer::new(members.filter(|(_, value)| !value.is_null())))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        if !self.0.get().starts_with('{') {
-            return Err(self.mismatch("an object"));
-        }
-        let members = self.0.deserialize_map(Members(fields))?;
+        let members = match self.0.get() {
+            "[]" if self.1 == Betfair => Vec::new(),
+            text if text.starts_with('{') => self.0.deserialize_map(Members { name, fields, dialect: self.1 })?,
+            _ => return Err(self.expected("an object")),
+        };
         visitor.visit_map(MapDeserializer::new(members.into_iter().filter(|(_, value)| !value.is_null())))
     }
 
@@ -151,11 +197,15 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
         words: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let given = String::deserialize(self.0).unwrap_or_default();
-        match words.iter().find(|word| word.eq_ignore_ascii_case(&given)) {
-            Some(word) => visitor.visit_enum((*word).into_deserializer()),
-            None => Err(self.mismatch(&format!("`{}`", words.join("` or `")))),
-        }
+        let word = match self.1 {
+            Native => {
+                let given = String::deserialize(self.0).unwrap_or_default();
+                let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(&given));
+                word.ok_or_else(|| self.expected(&format!("`{}`", words.join("` or `"))))
+            }
+            Betfair => spelt(words, bare(self.0)).ok_or_else(|| self.expected(&words.join(" or "))),
+        };
+        visitor.visit_enum(word?.into_deserializer())
     }
 }
 
@@ -167,25 +217,45 @@ impl<'de> IntoDeserializer<'de, Error> for Lenient<'de> {
     }
 }
 
-/// Collects the members of an object with these fields. An unknown or repeated field is an error even if it is `null`.
-struct Members(&'static [&'static str]);
+/// Collects the members of an object for the struct of this name.
+struct Members {
+    name: &'static str,
+    fields: &'static [&'static str],
+    dialect: Dialect,
+}
 
 impl<'de> Visitor<'de> for Members {
-    type Value = Vec<(&'static str, Lenient<'de>)>;
+    type Value = Vec<(String, Lenient<'de>)>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut members = Self::Value::new();
-        while let Some(key) = map.next_key::<String>()? {
-            let known = self.0.iter().copied().find(|field| *field == key);
-            let field = known.ok_or_else(|| A::Error::unknown_field(&key, self.0))?;
-            if members.iter().any(|(seen, _)| *seen == field) {
-                return Err(A::Error::duplicate_field(field));
+        let (Self { name, fields, dialect }, mut members, mut count) = (self, Self::Value::new(), 0);
+        while let Some((mut key, value)) = map.next_entry::<String, &RawValue>()? {
+            let value = Lenient(value, dialect);
+            if dialect == Native {
+                let field =
+                    fields.iter().find(|field| **field == key).ok_or_else(|| A::Error::unknown_field(&key, fields))?;
+                if members.iter().any(|(seen, _)| seen == field) {
+                    return Err(A::Error::duplicate_field(field));
+                }
+                members.push((key, value));
+            } else if !value.is_null() {
+                count += 1;
+                if count > MEMBERS_MAX {
+                    return Err(A::Error::custom(format_args!("an object may have at most {MEMBERS_MAX} members")));
+                }
+                key.truncate(key.floor_char_boundary(SHOWN_CHARS_MAX));
+                let is_misspelt = || fields.iter().any(|field| strsim::jaro_winkler(field, &key) >= MISSPELT);
+                // The target type rejects the unknown and repeated ones that are kept.
+                match spelt(fields, &key) {
+                    Some(field) => members.push((field.into(), value)),
+                    None if name == "Closed" || is_misspelt() => members.push((key, value)),
+                    None => {}
+                }
             }
-            members.push((field, Lenient(map.next_value()?)));
         }
         Ok(members)
     }
@@ -193,20 +263,19 @@ impl<'de> Visitor<'de> for Members {
 
 #[cfg(test)]
 mod tests {
-    use super::whole_number;
+    use super::*;
 
     #[test]
     fn whole_numbers_are_converted_exactly() {
+        let read = |text| Lenient(serde_json::from_str(text).unwrap(), Native).integer::<i64>().ok();
         for text in ["350", "350.0", "3.5e2", "3.50E+2", "35000e-2", "0.035e4"] {
-            assert_eq!(whole_number(text), Some(350), "{text}");
+            assert_eq!(read(text), Some(350), "{text}");
         }
-        for (text, value) in
-            [("-0.0", 0), ("-2.0", -2), ("9007199254740993.0", (1 << 53) + 1), ("1e2000000000", i128::MAX)]
-        {
-            assert_eq!(whole_number(text), Some(value), "{text}");
+        for (text, value) in [("-0.0", 0), ("-2.0", -2), ("9007199254740993.0", (1 << 53) + 1)] {
+            assert_eq!(read(text), Some(value), "{text}");
         }
-        for text in ["3.5", "350.00000000000000000001", "1e-400", "true", "null", "\"1\"", "[1]"] {
-            assert_eq!(whole_number(text), None, "{text}");
+        for text in ["3.5", "350.00000000000000000001", "1e-400", "1e2000000000", "true", "null", "\"1\"", "[1]"] {
+            assert_eq!(read(text), None, "{text}");
         }
     }
 }

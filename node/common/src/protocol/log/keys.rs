@@ -11,7 +11,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use stakehold_raft::seam::Entropy;
 
-use crate::{identity::key_file::decode, sys::files};
+use crate::{identity::key_file::plain_text, sys::files};
 
 const PRIVATE: &str = "PRIVATE+KEY+";
 const NAME_BYTES_MAX: usize = 200;
@@ -106,7 +106,7 @@ impl SigningKey {
             let (name, id, seed) = split(text, kind)?;
             Some(Self::new(name, kind, seed)).filter(|key| key.verifier.id == id).ok_or(MISTYPED)
         };
-        parse(&decode(&bytes)).map_err(|why| format!("The key file {shown} {why}."))
+        parse(&plain_text(&bytes)).map_err(|why| format!("The key file {shown} {why}."))
     }
 
     /// Writes a new owner-only file.

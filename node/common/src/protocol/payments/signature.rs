@@ -51,7 +51,7 @@ impl WebhookKey {
         [prefix.as_bytes(), b".", body].into_iter().for_each(|part| context.update(part));
         let tag = context.sign();
         match self.0 {
-            Provider::Stripe => tag.as_ref().iter().map(|byte| format!("{byte:02x}")).collect(),
+            Provider::Stripe => hex::encode(tag),
             Provider::Generic => STANDARD.encode(tag),
         }
     }

@@ -224,8 +224,9 @@ fn finish(reply: Reply, identity: &Identity) -> Response<Body> {
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(reply.media));
     }
     headers.insert(REQUEST_ID, identity.text.clone());
+    // Many responses hold a token, a code or a customer's money.
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     if reply.media == "text/event-stream" {
-        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         // nginx otherwise holds events back until its buffer is full.
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
     }

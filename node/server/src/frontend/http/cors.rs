@@ -10,8 +10,8 @@ use super::reply::Reply;
 use crate::{config::origins::Origins, frontend::service::Api, protocol::problem::Problem};
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
-const REQUEST_HEADERS: &str =
-    "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, Stakehold-Reason, X-Request-Id";
+const REQUEST_HEADERS: &str = "Authorization, Cache-Control, Content-Type, Idempotency-Key, Last-Event-ID, \
+    Stakehold-Reason, X-Request-Id, X-Requested-With";
 const RESPONSE_HEADERS: &str =
     "Allow, Retry-After, Stakehold-Cells, Stakehold-Cluster, Stakehold-Cursor, WWW-Authenticate, X-Request-Id";
 /// How long a browser may reuse a preflight.

@@ -12,7 +12,10 @@ use stakehold_actors::{
 };
 
 pub use super::query::Query;
-use crate::protocol::{json::lenient::Lenient, problem::Problem};
+use crate::protocol::{
+    json::lenient::{Dialect, Lenient},
+    problem::Problem,
+};
 
 /// Stands for the caller in an account's path, and names that parameter until [`Input::resolve_me`].
 pub(super) const ME: &str = "me";
@@ -128,7 +131,7 @@ fn read_leniently<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
     let value =
         <&RawValue>::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
     reader.end().map_err(|_| "The body has something after its JSON object; send one object.")?;
-    serde_path_to_error::deserialize(Lenient(value)).map_err(|error| {
+    serde_path_to_error::deserialize(Lenient(value, Dialect::Native)).map_err(|error| {
         let (path, inner) = (error.path().to_string(), error.into_inner());
         let (text, position) = (inner.to_string(), format!(" at line {} column {}", inner.line(), inner.column()));
         let what = text.strip_suffix(&position).unwrap_or(&text);

@@ -17,6 +17,7 @@ mod enrolment;
 mod gathering;
 mod hasher;
 mod passkeys;
+mod passwords;
 pub(super) mod sessions;
 #[cfg(test)]
 mod tests;
@@ -47,7 +48,6 @@ pub(crate) use self::{
 };
 use super::Api;
 
-const PASSWORD_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
 /// Requests that a keep-alive or a change of credentials counts as, since it is a commit.
 const COMMIT_COST: u32 = 100;
 const BUSY: ApiError = ApiError::Busy { retry_after_ms: 500 };
@@ -142,12 +142,4 @@ impl Api {
         let passkeys = self.logins.passkeys.get_or_init(|| Passkeys::new(self.access().passkey_origin.as_ref()));
         passkeys.as_ref().ok_or_else(|| ApiError::Invalid("This node's `passkey_origin` is unusable.".into()))
     }
-}
-
-fn validate_password(password: &str) -> Result<(), ApiError> {
-    if PASSWORD_CHARS.contains(&password.chars().count()) && !password.contains(char::is_control) {
-        return Ok(());
-    }
-    let (min, max) = PASSWORD_CHARS.into_inner();
-    Err(ApiError::Invalid(format!("`password` must be one line of {min} to {max} characters.")))
 }

@@ -70,7 +70,10 @@ impl Witness {
             (StatusCode::OK, _) => Ok(Response::Cosigned(body)),
             (StatusCode::CONFLICT, Ok(size)) if size != proof.old_size => Ok(Response::Conflict(size)),
             (StatusCode::CONFLICT | StatusCode::UNPROCESSABLE_ENTITY, _) => Err("has cosigned another history".into()),
-            (StatusCode::FORBIDDEN | StatusCode::NOT_FOUND, _) => Err("does not know the log's key".into()),
+            (StatusCode::FORBIDDEN, _) => Err("does not know the log's key".into()),
+            (StatusCode::NOT_FOUND, _) => {
+                Err(format!("has not registered the origin {} (see `ctl log origins`)", proof.checkpoint.origin))
+            }
             (status, _) => Err(format!("answers with status {}", status.as_u16())),
         }
     }

@@ -3,6 +3,7 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use quinn::{ConnectError, Connection, Endpoint};
+use stakehold_raft::backoff::Backoff;
 use stakehold_raft::seam::Inbound;
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{Level, debug, info, warn};
@@ -13,8 +14,7 @@ use super::{
 };
 
 /// Back-off between the starts of consecutive attempts.
-const BACKOFF_MIN: Duration = Duration::from_millis(20);
-const BACKOFF_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::from_ms(20, 500);
 /// An attempt transmits at 0, 60, 180 and 420 ms. After that, a new attempt reaches a restarted peer sooner than the
 /// next retransmission would.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(750);
@@ -73,7 +73,7 @@ impl Outage {
 
 impl Dialler {
     pub async fn run(self) {
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = BACKOFF.first;
         let (mut resolver, mut outage) = (Resolver::default(), Outage::begin());
         loop {
             let started = Instant::now();
@@ -83,9 +83,9 @@ impl Dialler {
                         let up = Instant::now();
                         self.lane.run(greeted, &self.inbound).await;
                         // Keep backing off if the peer closes each session right after the greeting.
-                        if up.elapsed() >= BACKOFF_MAX {
+                        if up.elapsed() >= BACKOFF.longest {
                             outage = Outage::begin();
-                            backoff = BACKOFF_MIN;
+                            backoff = BACKOFF.first;
                         }
                     }
                     Err(error) => self.log_failure(&error.into(), &mut outage),
@@ -94,7 +94,7 @@ impl Dialler {
                 Err(error) => self.log_failure(&error, &mut outage),
             }
             sleep_until(started + backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            backoff = BACKOFF.next(backoff);
         }
     }
 

@@ -1,4 +1,4 @@
-//! The queue of records, and the thread that sends them in batches. A batch that fails is dropped and counted.
+//! The queue of records, and the thread that sends them in batches. A batch that fails for good is dropped and counted.
 
 use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
@@ -6,15 +6,20 @@ use std::{
     time::Duration,
 };
 
-use hyper::header::{CONTENT_TYPE, HeaderMap};
+use bytes::Bytes;
+use hyper::header::{CONTENT_TYPE, HeaderMap, RETRY_AFTER};
 use opentelemetry_proto::tonic::{
-    collector::{logs::v1::ExportLogsServiceRequest, trace::v1::ExportTraceServiceRequest},
+    collector::{
+        logs::v1::ExportLogsServiceRequest,
+        trace::v1::{ExportTraceServiceRequest, ExportTraceServiceResponse},
+    },
     common::v1::KeyValue,
     logs::v1::{LogRecord, ResourceLogs, ScopeLogs},
     resource::v1::Resource,
     trace::v1::{ResourceSpans, ScopeSpans, Span},
 };
 use prost::Message;
+use stakehold_raft::backoff::Backoff;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::{
@@ -28,6 +33,10 @@ const BATCH_RECORDS_MAX: usize = 1_024;
 /// The pause after a batch that was not full.
 const BATCH_INTERVAL: Duration = Duration::from_millis(250);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// For a collector that is overloaded. Meanwhile the queue fills, and then drops new records.
+const ATTEMPTS_MAX: u32 = 5;
+const RETRY: Backoff = Backoff::from_ms(1_000, 60_000);
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A handle to the queue. The thread ends when the last clone is dropped.
@@ -150,16 +159,50 @@ impl Sender {
         if count == 0 {
             return;
         }
-        let request = self.client.post(format!("{}/v1/{signal}", self.endpoint));
-        let request = request.header(CONTENT_TYPE, "application/x-protobuf").body(message.encode_to_vec());
-        let failure = match request.send().await {
-            Ok(response) if response.status().is_success() => None,
-            Ok(response) => Some(response.status().to_string()),
-            Err(error) => Some(format!("{:#}", anyhow::Error::new(error))),
+        let (body, count) = (Bytes::from(message.encode_to_vec()), count as u64);
+        let (rejected, failure) = match self.deliver(signal, body).await {
+            Ok(response) => rejected_part(response).await.map_or((0, None), |(part, why)| (part.min(count), Some(why))),
+            Err(why) => (count, Some(why)),
         };
-        if failure.is_some() { &counts.dropped } else { &counts.sent }.fetch_add(count as u64, Relaxed);
+        counts.dropped.fetch_add(rejected, Relaxed);
+        counts.sent.fetch_add(count - rejected, Relaxed);
         if let (false, Some(error)) = (counts.is_failing.swap(failure.is_some(), Relaxed), failure) {
             tracing::warn!(signal, error, "the collector does not accept records; they are dropped until it does");
         }
     }
+
+    async fn deliver(&self, signal: &str, body: Bytes) -> Result<reqwest::Response, String> {
+        let mut failures = 0;
+        loop {
+            let request = self.client.post(format!("{}/v1/{signal}", self.endpoint));
+            let request = request.header(CONTENT_TYPE, "application/x-protobuf").body(body.clone());
+            let response = request.send().await.map_err(|error| format!("{:#}", anyhow::Error::new(error)))?;
+            match response.status().as_u16() {
+                200..300 => return Ok(response),
+                429 | 502..=504 if failures + 1 < ATTEMPTS_MAX => {}
+                _ => return Err(response.status().to_string()),
+            }
+            let asked = response.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
+            tokio::time::sleep(asked.map_or(RETRY.after(failures), |asked| asked.min(RETRY.longest))).await;
+            failures += 1;
+        }
+    }
+}
+
+/// Seconds, or a date.
+fn retry_after(value: &str) -> Option<Duration> {
+    let date = || jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(value).ok();
+    let until = || date()?.duration_since(jiff::Timestamp::now()).try_into().ok();
+    value.parse().ok().map(Duration::from_secs).or_else(until)
+}
+
+/// The number of records that `partial_success` rejects, and the reason. Traces and logs encode it alike.
+async fn rejected_part(mut response: reqwest::Response) -> Option<(u64, String)> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.ok().filter(|_| body.len() <= RESPONSE_BYTES_MAX)? {
+        body.extend(chunk);
+    }
+    let part = ExportTraceServiceResponse::decode(&body[..]).ok()?.partial_success?;
+    let rejected = u64::try_from(part.rejected_spans).ok().filter(|rejected| *rejected > 0)?;
+    Some((rejected, part.error_message.chars().take(200).collect()))
 }

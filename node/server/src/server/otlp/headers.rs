@@ -19,7 +19,10 @@ fn parse(bytes: &[u8]) -> Result<HeaderMap, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(format!("it has more than {FILE_BYTES_MAX} bytes"));
     }
-    let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8")?.trim_start_matches('\u{feff}');
+    let text = crate::identity::key_file::plain_text(bytes);
+    if text.contains(char::REPLACEMENT_CHARACTER) {
+        return Err("it is not UTF-8".into());
+    }
     let mut headers = HeaderMap::new();
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {
@@ -44,6 +47,7 @@ mod tests {
         let clean = parse(b"Authorization: Bearer a:b").unwrap();
         assert_eq!(clean["authorization"], "Bearer a:b");
         assert_eq!(parse("\u{feff}# key\r\n\r\nauthorization :Bearer a:b \r\n".as_bytes()).unwrap(), clean);
+        assert_eq!(parse(b"# key\rauthorization: Bearer a:b\r").unwrap(), clean);
     }
 
     #[test]

@@ -13,7 +13,11 @@ use reqwest::{
     header::{AUTHORIZATION, HeaderMap, HeaderValue},
 };
 use serde::de::DeserializeOwned;
-use stakehold_actors::{domain::payments::Provider, shell::payments::Error};
+use serde_json::Value;
+use stakehold_actors::{
+    domain::payments::{Provider, is_plain_id},
+    shell::payments::Error,
+};
 
 use crate::{
     config::payments::Endpoint,
@@ -39,6 +43,15 @@ pub(super) struct Connection {
     failures: AtomicU64,
 }
 
+/// A response that is no success.
+pub(super) struct Failure {
+    pub status: StatusCode,
+    /// The body's `error.code`. Its message may quote secrets.
+    pub code: Option<String>,
+    /// The provider has stored this response, and gives it to every request with the same idempotency key.
+    pub is_replayed: bool,
+}
+
 impl Connection {
     /// `None` if the provider is off.
     pub fn open(provider: Provider, endpoint: &Endpoint, timeout: Duration) -> Result<Option<Self>, String> {
@@ -47,13 +60,17 @@ impl Connection {
         let wrong = |why: String| format!("{path}, which `payments.{name}_secrets_file` names, {why}.");
         let text = files::read(&endpoint.secrets_file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
         let text = text.ok_or_else(|| wrong("does not exist".into()))?;
-        let (authorization, webhook_keys) = parse_secrets(provider, &key_file::decode(&text)).map_err(wrong)?;
+        let (authorization, webhook_keys) = parse_secrets(provider, &key_file::plain_text(&text)).map_err(wrong)?;
         let unusable = |error: anyhow::Error| format!("`payments.{name}_url` cannot be used: {error:#}.");
         let url = Url::parse(url).map_err(|error| unusable(error.into()))?;
         // The HTTP client takes the process's default, which may be set already.
         let _ = Arc::unwrap_or_clone(pki::provider()).install_default();
+        let mut headers = HeaderMap::from_iter([(AUTHORIZATION, authorization)]);
+        if provider == Provider::Stripe {
+            headers.insert("stripe-version", HeaderValue::from_static(super::stripe::API_VERSION));
+        }
         let mut client = reqwest::Client::builder()
-            .default_headers(HeaderMap::from_iter([(AUTHORIZATION, authorization)]))
+            .default_headers(headers)
             .timeout(timeout)
             .redirect(reqwest::redirect::Policy::none())
             .no_proxy();
@@ -88,25 +105,36 @@ impl Connection {
         request: RequestBuilder,
         expected: &[StatusCode],
     ) -> Result<Option<T>, Error> {
+        match self.call(request).await? {
+            Ok(answer) => Ok(Some(answer)),
+            Err(failure) if expected.contains(&failure.status) => Ok(None),
+            Err(failure) => Err(self.unexpected(failure)),
+        }
+    }
+
+    pub async fn call<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<Result<T, Failure>, Error> {
         let failed = |error: reqwest::Error| {
             self.error(if error.is_timeout() { "does not answer in time" } else { "cannot be reached" })
         };
-        let mut response = request.send().await.map_err(failed)?;
-        match response.status() {
-            status if expected.contains(&status) => return Ok(None),
-            status if !status.is_success() => {
-                return Err(self.error(format!("answers with status {}", status.as_u16())));
-            }
-            _ => {}
-        }
-        let mut body = Vec::new();
+        let (mut response, mut body) = (request.send().await.map_err(failed)?, Vec::new());
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend(chunk);
             if body.len() > RESPONSE_BYTES_MAX {
                 return Err(self.error("sends a response of more than 8 MiB"));
             }
         }
-        serde_json::from_slice(&body).map(Some).map_err(|_| self.error("sends a response that does not fit its API"))
+        if !response.status().is_success() {
+            let body: Value = serde_json::from_slice(&body).unwrap_or_default();
+            let code = body["error"]["code"].as_str().filter(|code| is_plain_id(code)).map(String::from);
+            let is_replayed = response.headers().get("idempotent-replayed").is_some_and(|value| value == "true");
+            return Ok(Err(Failure { status: response.status(), code, is_replayed }));
+        }
+        serde_json::from_slice(&body).map(Ok).map_err(|_| self.error("sends a response that does not fit its API"))
+    }
+
+    pub fn unexpected(&self, Failure { status, code, .. }: Failure) -> Error {
+        let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
+        self.error(format!("answers with status {}{code}", status.as_u16()))
     }
 
     /// As [`send`](Self::send), where only success is expected.
@@ -128,7 +156,7 @@ impl Connection {
 /// Reads lines of `api_key = …` and `webhook_secret = …`. The error is a predicate for the file, and quotes nothing.
 fn parse_secrets(provider: Provider, text: &str) -> Result<(HeaderValue, Vec<WebhookKey>), String> {
     let (mut api_keys, mut webhook_keys) = (Vec::new(), Vec::new());
-    let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim));
+    let lines = (1..).zip(text.lines().map(str::trim));
     for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         let (name, value) = line.split_once('=').unwrap_or_default();
         match (name.trim(), value.trim().trim_matches(['"', '\''])) {
@@ -158,6 +186,11 @@ mod tests {
         let (_, keys) =
             parse_secrets(Provider::Generic, &format!("# new\napi_key=\"hidden\"\r\n{secret}{secret}")).unwrap();
         assert_eq!(keys.len(), 2);
+        let saved = format!("\u{feff}# new\napi_key=hidden\n{secret}").replace('\n', "\r");
+        assert_eq!(
+            parse_secrets(Provider::Generic, &key_file::plain_text(saved.as_bytes())).unwrap().0,
+            "Bearer hidden"
+        );
         for (text, says) in [
             (secret.to_owned(), "one `api_key`"),
             (format!("api_key = hidden\n{secret}{secret}{secret}"), "one or two"),

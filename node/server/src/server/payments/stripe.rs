@@ -17,16 +17,23 @@ use stakehold_actors::{
     shell::payments::{Answer, Client, Error, Listed, Seen},
 };
 
+use stakehold_raft::seam::Clock as _;
+
 use super::{
     Adapter,
     connection::{Connection, NOT_FOUND, REJECTED},
 };
+use crate::sys::world::SystemClock;
 
+/// Without it, the shape of a response depends on a setting of the Stripe account.
+pub(super) const API_VERSION: &str = "2024-06-20";
 /// The key of a PaymentIntent's metadata that holds the exchange's id.
 const METADATA_KEY: &str = "stakehold_payment";
-/// The list has two parts: new PaymentIntents, and then the events that changed older ones. This marks a cursor of the
-/// second.
-const EVENTS: &str = "events:";
+/// The list has the new PaymentIntents, and then those that these resources name. A cursor within a resource begins with
+/// its name and a colon.
+const REVERSALS: [&str; 3] = ["events", "refunds", "disputes"];
+/// Stripe keeps events for 30 days. Only a longer period needs the other two resources.
+const EVENTS_KEPT_S: u64 = 29 * 24 * 3_600;
 
 /// The currencies that Stripe counts without decimals, and with three. It counts ISK and UGX with two, and MGA with none,
 /// unlike ISO 4217. See <https://docs.stripe.com/currencies>.
@@ -117,9 +124,11 @@ impl Dispute {
     }
 }
 
+/// An event, a refund or a dispute.
 #[derive(Deserialize)]
 struct Event {
     id: String,
+    payment_intent: Option<String>,
     #[serde(default)]
     created: u64,
     #[serde(default, rename = "type")]
@@ -139,7 +148,8 @@ impl Event {
     /// The PaymentIntent that the event's object is, or belongs to.
     fn intent(&self) -> Option<&str> {
         let object = &self.data["object"];
-        object[if object["object"] == "payment_intent" { "id" } else { "payment_intent" }].as_str()
+        let field = if object["object"] == "payment_intent" { "id" } else { "payment_intent" };
+        self.payment_intent.as_deref().or(object[field].as_str())
     }
 }
 
@@ -205,19 +215,23 @@ impl Stripe {
         for intent in intents {
             records.push(self.seen(intent).await);
         }
-        Ok(Listed { records, next: next.or(Some(EVENTS.into())) })
+        Ok(Listed { records, next: next.or(Some(format!("{}:", REVERSALS[0]))) })
     }
 
-    async fn reversed_intents(&self, since_s: u64, after: Option<&str>) -> Result<Listed, Error> {
+    async fn reversed_intents(&self, resource: &str, since_s: u64, after: Option<&str>) -> Result<Listed, Error> {
         let (events, next) =
-            self.page(("events", None), since_s, after, |event: &Event| (event.created, &event.id)).await?;
-        let reversals = events.iter().filter(|event| event.kind.contains("refund") || event.kind.contains("dispute"));
+            self.page((resource, None), since_s, after, |event: &Event| (event.created, &event.id)).await?;
+        let is_reversal = |kind: &str| resource != REVERSALS[0] || kind.contains("refund") || kind.contains("dispute");
+        let reversals = events.iter().filter(|event| is_reversal(&event.kind));
         let intents: BTreeSet<&str> = reversals.filter_map(Event::intent).filter(|id| is_plain_id(id)).collect();
         let mut records = Vec::new();
         for intent in intents {
             records.extend(self.fetch(intent).await.transpose());
         }
-        Ok(Listed { records, next: next.map(|id| format!("{EVENTS}{id}")) })
+        let is_long = since_s + EVENTS_KEPT_S < SystemClock::default().now_ms() / 1_000;
+        let following = REVERSALS.iter().skip_while(|name| **name != resource).nth(1).filter(|_| is_long);
+        let next = next.map(|id| format!("{resource}:{id}")).or(following.map(|name| format!("{name}:")));
+        Ok(Listed { records, next })
     }
 }
 
@@ -256,7 +270,18 @@ impl Client for Stripe {
         ]);
         let request = self.0.request(Method::POST, &["v1", "payment_intents"], &[]).header("idempotency-key", id);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(body);
-        Box::pin(async move { self.seen_if(self.0.send(request, REJECTED).await?).await })
+        Box::pin(async move {
+            match self.0.call(request).await? {
+                Ok(intent) => self.seen(intent).await.map(Some),
+                // A stored error would be repeated for a day. If it left a PaymentIntent, no customer can pay that.
+                Err(failure) if REJECTED.contains(&failure.status) || failure.is_replayed => {
+                    let (status, code) = (failure.status.as_u16(), failure.code);
+                    tracing::warn!(payment = %payment.id, status, code, "Stripe has refused a deposit");
+                    Ok(None)
+                }
+                Err(failure) => Err(self.0.unexpected(failure)),
+            }
+        })
     }
 
     fn fetch<'a>(&'a self, key: &'a str) -> Answer<'a, Option<Seen>> {
@@ -270,8 +295,10 @@ impl Client for Stripe {
     }
 
     fn list<'a>(&'a self, since_ms: u64, cursor: Option<&'a str>) -> Answer<'a, Listed> {
-        match cursor.and_then(|cursor| cursor.strip_prefix(EVENTS)) {
-            Some(after) => Box::pin(self.reversed_intents(since_ms / 1_000, Some(after).filter(|id| !id.is_empty()))),
+        match cursor.and_then(|cursor| cursor.split_once(':')).filter(|(resource, _)| REVERSALS.contains(resource)) {
+            Some((resource, after)) => {
+                Box::pin(self.reversed_intents(resource, since_ms / 1_000, Some(after).filter(|id| !id.is_empty())))
+            }
             None => Box::pin(self.new_intents(since_ms / 1_000, cursor)),
         }
     }

@@ -51,7 +51,7 @@ Examples:
   stakehold bench --target http://127.0.0.1:8081 --wallets 1000 --markets 10 --json")]
 pub struct BenchArgs {
     /// Protocol that the clients use, or another measurement.
-    #[arg(long, value_enum, default_value_t = ModeArg::Http)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = ModeArg::Http)]
     pub mode: ModeArg,
     /// Bets per request, all from one wallet in one market.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=200))]
@@ -118,10 +118,10 @@ pub(super) struct BenchOptions {
     #[arg(long)]
     pub to_leader: bool,
     /// Whose tokens the bets carry. The default is `account` where that is possible.
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, ignore_case = true)]
     pub tokens: Option<TokensArg>,
     /// Protocol of --mode surge (by default quic) and --mode settle (by default http).
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, ignore_case = true)]
     pub protocol: Option<Protocol>,
     /// With --mode surge: the cluster's maximum in bets per second, instead of measuring it.
     #[arg(long, value_name = "N", conflicts_with = "clients")]

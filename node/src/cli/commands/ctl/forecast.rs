@@ -41,7 +41,7 @@ pub struct AddArgs {
     /// What causes the peak.
     #[arg(long)]
     name: String,
-    /// When the peak begins, such as 2030-06-01T15:00Z.
+    /// When the peak begins, as YYYY-MM-DDTHH:MMZ, up to 366 days ahead.
     #[arg(long, value_name = "TIME", value_parser = parse::start)]
     start: u64,
     /// When it ends. Defaults to 150 minutes after the start.

@@ -23,7 +23,7 @@ use crate::{
             Empty,
             log::{CellLog, LogState, OrderReceipt, ReopenLog},
         },
-        log::checkpoint::Checkpoint,
+        log::checkpoint::{Checkpoint, Origin},
     },
     sys::files,
     tools::log::{download, read_checkpoint},
@@ -35,6 +35,8 @@ pub enum LogCommand {
     Status,
     /// Print the log's verifier key.
     Key,
+    /// Print the origin of each cell's checkpoints, for witnesses that register them one by one.
+    Origins,
     /// Print a cell's newest signed checkpoint.
     Checkpoint {
         /// The cell, such as 3 or c3.
@@ -86,13 +88,24 @@ pub(super) async fn run(session: &Session<'_>, command: LogCommand) -> Result<Ou
     match command {
         LogCommand::Status => status(session).await,
         LogCommand::Key => {
-            let keys: BTreeSet<String> =
-                download::status(client).await?.cells.into_iter().filter_map(|log| log.key).collect();
-            match Vec::from_iter(keys).as_slice() {
-                [key] => Ok(Output::with_body(show::name(key), &json!({"key": key}))),
-                [] => Err(ClientError::Setup("No cell's leader knows the log's key; see `ctl log status`.".into())),
-                _ => Err(ClientError::Setup("The nodes sign with different keys; give all the same log.key.".into())),
+            let key = common_key(&download::status(client).await?.cells)?;
+            Ok(Output::with_body(show::name(&key), &json!({"key": key})))
+        }
+        LogCommand::Origins => {
+            let cells = download::status(client).await?.cells;
+            if let Some(log) = cells.iter().find(|log| log.state == LogState::Unavailable) {
+                return Err(ClientError::Setup(format!(
+                    "c{} has no leader, so its epoch is unknown; try again.",
+                    log.cell
+                )));
             }
+            let key = common_key(&cells)?;
+            let name = key.split('+').next().unwrap_or_default();
+            let origin =
+                |log: &CellLog| Origin { name: name.into(), cell: CellId(log.cell), epoch: log.epoch }.to_string();
+            let origins = Vec::from_iter(cells.iter().map(origin));
+            let text = Vec::from_iter(origins.iter().map(|origin| show::name(origin))).join("\n");
+            Ok(Output::with_body(text, &json!({"key": key, "origins": origins})))
         }
         LogCommand::Checkpoint { cell } => {
             let checkpoint = download::checkpoint(client, cell).await?;
@@ -132,6 +145,15 @@ pub(super) async fn run(session: &Session<'_>, command: LogCommand) -> Result<Ou
             ))
         }
         LogCommand::Reopen(args) => reopen(session, args).await,
+    }
+}
+
+fn common_key(cells: &[CellLog]) -> Result<String, ClientError> {
+    let keys: BTreeSet<&String> = cells.iter().filter_map(|log| log.key.as_ref()).collect();
+    match Vec::from_iter(keys)[..] {
+        [key] => Ok(key.clone()),
+        [] => Err(ClientError::Setup("No cell's leader knows the log's key; see `ctl log status`.".into())),
+        _ => Err(ClientError::Setup("The nodes sign with different keys; give all the same log.key.".into())),
     }
 }
 

@@ -35,8 +35,14 @@ pub(super) fn file_error(path: &Path, problem: &str) -> ClientError {
 pub(super) fn password_in(path: &Path) -> Result<String, ClientError> {
     let text = String::from_utf8(read(path)?).ok().filter(|text| !text.contains('\0'));
     let text = text.ok_or_else(|| file_error(path, "is not UTF-8 text"))?;
-    // Spaces can be part of a password.
-    Ok(text.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']).to_owned())
+    let password = text.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
+    if password.trim() != password {
+        eprintln!(
+            "warning: The password in {} begins or ends with a space, which counts as part of it.",
+            path.display()
+        );
+    }
+    Ok(password.to_owned())
 }
 
 pub(super) fn can_ask() -> bool {

@@ -66,11 +66,9 @@ pub fn name(text: &str) -> String {
     shown
 }
 
-/// Control characters, line and paragraph separators, Unicode's `Bidi_Control` characters, and the deprecated
-/// controls for mirroring and shaping.
+/// Control characters, line and paragraph separators, and what changes the direction of text.
 pub fn needs_escape(c: char) -> bool {
-    c.is_control()
-        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{206f}')
+    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}') || crate::tools::report::changes_direction(c)
 }
 
 /// Compact JSON with those characters escaped, which leaves its value unchanged.

@@ -7,7 +7,8 @@ use std::{
 };
 
 use clap::Args;
-use serde_json::json;
+use serde::Deserialize as _;
+use serde_json::{json, value::RawValue};
 use stakehold_actors::domain::decimals::Decimals;
 
 use super::SettingsArg;
@@ -17,6 +18,7 @@ use crate::{
         commands::ctl::{parse, show},
     },
     server::logging,
+    sys::files,
     tools::{
         log::export,
         recording::find::STDIN,
@@ -36,7 +38,7 @@ Example:
   stakehold ctl events --json --cursor start --limit 1000000 > events.jsonl
   stakehold watch scan events.jsonl")]
 pub struct ScanArgs {
-    /// The output of `ctl events --json`, or - for standard input, or the directory of `ctl log export`.
+    /// The output of `ctl events --json` or a JSON array of events, or - for standard input, or the directory of `ctl log export`.
     file: PathBuf,
     #[command(flatten)]
     settings: SettingsArg,
@@ -59,8 +61,13 @@ pub fn run(args: &ScanArgs) -> Result<(), String> {
         failure.map_or(Ok(scanned), Err)?
     } else {
         args.decimals.show();
-        let input = open(&args.file).map_err(|error| format!("{name} cannot be read: {error}."))?;
-        watch::scan(lines(input), &settings)
+        let unreadable = |error| format!("{name} cannot be read: {error}.");
+        let mut input = open(&args.file).map_err(unreadable)?;
+        if begins_array(&mut input).map_err(unreadable)? {
+            watch::scan(items(input), &settings).map_err(|cause| cause.replacen("line", "item", 1))
+        } else {
+            watch::scan(lines(input), &settings)
+        }
     };
     print(&scanned.map_err(|cause| format!("{name}: {cause}."))?, args.json)
 }
@@ -90,16 +97,69 @@ fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
 
 fn lines(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
     std::iter::from_fn(move || {
-        let mut line = String::new();
-        match input.by_ref().take(LINE_BYTES_MAX + 1).read_line(&mut line) {
+        let mut line = Vec::new();
+        match files::read_line(&mut input.by_ref().take(LINE_BYTES_MAX + 1), &mut line) {
             Ok(0) => None,
             Ok(length) if length as u64 > LINE_BYTES_MAX => {
                 Some(Err(io::Error::other(format!("it is longer than {} MiB", LINE_BYTES_MAX >> 20))))
             }
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                Some(Err(io::Error::other("it is not UTF-8 text, so the file may be compressed or UTF-16")))
+            read => {
+                let not_text = |_| io::Error::other("it is not UTF-8 text, so the file may be compressed or UTF-16");
+                Some(read.and_then(|_| String::from_utf8(line).map_err(not_text)))
             }
-            read => Some(read.map(|_| line)),
         }
     })
+}
+
+/// Consumes the opening bracket, if there is one.
+fn begins_array(input: &mut impl BufRead) -> io::Result<bool> {
+    let start = input.fill_buf()?;
+    let rest = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(start).trim_ascii_start();
+    let (is_array, length) = (rest.starts_with(b"["), start.len() - rest.len() + 1);
+    input.consume(if is_array { length } else { 0 });
+    Ok(is_array)
+}
+
+/// The items of an array, one at a time, so that it can have any length.
+fn items(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
+    let mut next = move || loop {
+        match input.fill_buf()?.first() {
+            Some(b',' | b' ' | b'\t' | b'\r' | b'\n') => input.consume(1),
+            Some(b']') => {
+                let is_last =
+                    (&mut input).bytes().skip(1).all(|byte| byte.is_ok_and(|byte| byte.is_ascii_whitespace()));
+                return if is_last { Ok(None) } else { Err(io::Error::other("text follows the end of the array")) };
+            }
+            _ => {
+                let mut reader = serde_json::Deserializer::from_reader(input.by_ref().take(LINE_BYTES_MAX));
+                return Ok(Some(Box::<RawValue>::deserialize(&mut reader)?.get().to_owned()));
+            }
+        }
+    };
+    std::iter::from_fn(move || next().transpose())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> io::Result<Vec<String>> {
+        let mut input = text.as_bytes();
+        let all: io::Result<Vec<_>> =
+            if begins_array(&mut input)? { items(input).collect() } else { lines(input).collect() };
+        Ok(all?.iter().map(|event| event.trim().into()).collect())
+    }
+
+    #[test]
+    fn events_are_lines_with_any_end_or_the_items_of_one_whole_array() {
+        for text in [
+            "{}\n{\"a\":\"]\"}",
+            "{}\r{\"a\":\"]\"}\r",
+            "{}\r\n{\"a\":\"]\"}",
+            "\u{feff} [\r\n {},\n {\"a\":\"]\"}\n]\n",
+        ] {
+            assert_eq!(read(text).unwrap(), ["{}", "{\"a\":\"]\"}"], "{text:?}");
+        }
+        assert!(read("[{},{}").is_err() && read("[{}][{}]").is_err());
+    }
 }

@@ -183,6 +183,7 @@ async fn check_export(operator: &Caller, dir: &Path, trust: &[&str]) {
         })
     };
     success(with_lines(&|lines| lines[0].insert(0, '\u{feff}')));
+    success(with_lines(&|lines| *lines = vec![lines.join("\r")]));
     let place = format!("Line 301 of {} (leaf 300) is not the leaf that was signed", leaves.display());
     assert_fails(with_lines(&|lines| lines[300].replace_range(33..34, "2")), &place);
     assert_fails(with_lines(&|lines| drop(lines.remove(300))), &place);

@@ -70,6 +70,14 @@ async fn a_restored_log_waits_for_a_new_epoch_and_records_what_it_abandons() {
     fs::write(&receipt, new.ctl_text(&["log", "receipt", &market.to_string(), &kept.to_string()])).unwrap();
     let shown = success(run(&[&["verify", "receipt", text(&receipt)], &trust[..]].concat()));
     assert!(shown.contains(&format!("/c{cell}/e1")), "{shown}");
+    let origins = new.ctl_text(&["log", "origins"]);
+    let origin = origins.lines().find(|origin| origin.ends_with(&format!("/c{cell}/e1"))).unwrap();
+    let cosigned = witness.checkpoint(origin);
+    assert!(
+        cosigned.contains(&format!("\r\n\r\n{origin}\n")) && cosigned.contains("— example.org/witness "),
+        "{cosigned}"
+    );
+    assert!(origins.lines().count() == 4 && witness.checkpoint("other").starts_with("HTTP/1.0 404"));
     new.ctl_text(&["log", "export", text(&export)]);
     let shown = success(run(&[&["verify", "export", text(&export)], &trust[..]].concat()));
     assert!(shown.contains("c0 was reopened") && shown.matches(" 100000.00\n").count() == 2, "{shown}");

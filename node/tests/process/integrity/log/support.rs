@@ -79,6 +79,15 @@ impl WitnessProcess {
         self.entry.split(' ').next().unwrap()
     }
 
+    /// The whole HTTP response.
+    pub fn checkpoint(&self, origin: &str) -> String {
+        use std::io::Write as _;
+        let hash = ring::digest::digest(&ring::digest::SHA256, origin.as_bytes());
+        let mut socket = std::net::TcpStream::connect(self.ports.address(0)).unwrap();
+        write!(socket, "GET /{}/checkpoint HTTP/1.0\r\n\r\n", hex::encode(hash)).unwrap();
+        std::io::read_to_string(socket).unwrap()
+    }
+
     pub fn refusals(&self) -> usize {
         std::fs::read_dir(self.dir.join("refused")).unwrap().count()
     }

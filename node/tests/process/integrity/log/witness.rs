@@ -40,7 +40,8 @@ fn a_witness_cosigns_only_extensions_of_what_it_has_seen_even_after_a_restart() 
     let mut witness = std::iter::repeat_with(|| open(None)).take(100_000).find_map(Result::ok).unwrap();
     let (namesake, stranger) = (log_key(), SigningKey::generate("other", KeyKind::Log, &SystemEntropy).unwrap());
     for (request, expected) in [
-        (request(&key, 0, "abX", 3), Err(Refusal::Conflict(3))),
+        (request(&key, 0, "abX", 0), Err(Refusal::Conflict(3))),
+        (request(&key, 0, "abX", 3), Err(Refusal::Inconsistent)),
         (request(&key, 0, "abXde", 3), Err(Refusal::Inconsistent)),
         (request(&key, 0, "abXde", 0), Err(Refusal::Conflict(3))),
         (request(&key, 0, "ab", 2), Err(Refusal::Conflict(3))),

@@ -18,6 +18,7 @@ use std::{
 };
 
 use stakehold_actors::api::ApiError;
+use stakehold_raft::backoff::Backoff;
 use stakehold_raft::{seam::Entropy, topology::NodeRole};
 use tokio::time::{Instant, sleep};
 
@@ -37,8 +38,7 @@ use crate::{
 };
 
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
-const BACKOFF_MIN: Duration = Duration::from_secs(1);
-const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_ms(1_000, 60_000);
 /// A join tries every seed four times.
 const TOKEN_TTL_S: u64 = 300;
 
@@ -66,9 +66,9 @@ pub struct Autoscaler<'a> {
     /// Whether the cluster is known to be the one that the directory's nodes belong to.
     is_verified: bool,
     /// By the node's name.
-    starts: BTreeMap<String, Backoff>,
+    starts: BTreeMap<String, Pause>,
     /// After a failed join or a refused decommission.
-    steps: BTreeMap<NodeRole, Backoff>,
+    steps: BTreeMap<NodeRole, Pause>,
     /// What was last logged about each role's size.
     said: BTreeMap<NodeRole, String>,
 }
@@ -227,19 +227,19 @@ impl<'a> Autoscaler<'a> {
 
 /// Exponential back-off, which starts over once it has not been needed for its longest delay.
 #[derive(Default)]
-struct Backoff {
+struct Pause {
     /// The end and the length of the last delay.
     last: Option<(Instant, Duration)>,
 }
 
-impl Backoff {
+impl Pause {
     fn is_due(&self) -> bool {
         self.last.is_none_or(|(end, _)| Instant::now() >= end)
     }
 
     fn delay(&mut self) {
-        let recent = self.last.filter(|(end, _)| end.elapsed() < BACKOFF_MAX);
-        let length = recent.map_or(BACKOFF_MIN, |(_, length)| (length * 2).min(BACKOFF_MAX));
+        let recent = self.last.filter(|(end, _)| end.elapsed() < BACKOFF.longest);
+        let length = recent.map_or(BACKOFF.first, |(_, length)| BACKOFF.next(length));
         self.last = Some((Instant::now() + length, length));
     }
 

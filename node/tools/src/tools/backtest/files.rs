@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, fs::File, io::Read as _, path::Path};
 
+#[doc(hidden)]
+pub use super::values::DateOrder;
 use super::{
     table::{Defect, Row, Table},
     values,
@@ -17,7 +19,7 @@ const KINDS_MAX: usize = 100;
 ///
 /// # Errors
 /// One sentence that names the file, and the line if one is at fault.
-pub fn read<T>(path: &Path, parse: fn(&[u8]) -> Result<T, Defect>) -> Result<T, String> {
+pub fn read<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, Defect>) -> Result<T, String> {
     let (name, mut bytes) = (path.display(), Vec::new());
     File::open(path)
         .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
@@ -30,17 +32,23 @@ pub fn read<T>(path: &Path, parse: fn(&[u8]) -> Result<T, Defect>) -> Result<T, 
 
 /// Rows of a time and a count, in any order. A minute without a row had no load.
 pub fn trace(bytes: &[u8]) -> Result<Series, Defect> {
-    let table = Table::parse(bytes, (TRACE_DAYS_MAX * DAY_MINUTES) as usize)?;
+    trace_with(bytes, None)
+}
+
+#[doc(hidden)]
+pub fn trace_with(bytes: &[u8], order: Option<DateOrder>) -> Result<Series, Defect> {
+    let table = Table::parse(bytes, (TRACE_DAYS_MAX * DAY_MINUTES) as usize, order)?;
     let Some((_, first_row)) = table.rows.first() else {
         return Err("line 1: there are no rows such as `2030-06-01 15:30,1200`".into());
     };
     let (column, width) = (count_column(&table, first_row)?, first_row.width().max(table.header.len()));
+    let separator = values::thousands_separator(table.rows.iter().map(|(_, row)| row.get(column)));
     let mut loads = BTreeMap::new();
     for (minute, row) in &table.rows {
         if row.width() > width {
             return Err(row.defect("the row has more fields than the first; write counts without separators"));
         }
-        let count = values::count(row.get(column)).map_err(|what| row.expected(column, &what))?;
+        let count = values::count(row.get(column), separator).map_err(|what| row.expected(column, &what))?;
         if let Some((_, other)) = loads.insert(*minute, (count, row)) {
             return Err(row.defect(&format!("line {} has the same minute; give one row per minute", other.line)));
         }
@@ -59,7 +67,7 @@ pub fn trace(bytes: &[u8]) -> Result<Series, Defect> {
 
 fn count_column(table: &Table, first: &Row) -> Result<usize, Defect> {
     let others: Vec<usize> =
-        (0..first.width()).filter(|column| *column != table.time_column && !first.get(*column).is_empty()).collect();
+        (0..first.width()).filter(|column| !table.times.contains(*column) && !first.get(*column).is_empty()).collect();
     match (table.column(&["count", "requests", "load"]), others.as_slice()) {
         (Some(_), _) if first.width() > table.header.len() => {
             Err(first.defect("the row has more fields than the header; write counts without separators"))
@@ -74,7 +82,12 @@ fn count_column(table: &Table, first: &Row) -> Result<usize, Defect> {
 
 /// Rows with a start time. A column named `kind` or `sport` divides the events into kinds, and others are ignored.
 pub fn calendar(bytes: &[u8]) -> Result<Calendar, Defect> {
-    let table = Table::parse(bytes, EVENTS_MAX)?;
+    calendar_with(bytes, None)
+}
+
+#[doc(hidden)]
+pub fn calendar_with(bytes: &[u8], order: Option<DateOrder>) -> Result<Calendar, Defect> {
+    let table = Table::parse(bytes, EVENTS_MAX, order)?;
     let (column, mut kinds) = (table.column(&["kind", "sport"]), BTreeMap::new());
     let events = table.rows.iter().map(|(start, row)| {
         let next = kinds.len() as u64;

@@ -6,6 +6,7 @@
 
 pub mod files;
 mod table;
+mod times;
 mod values;
 
 use std::{collections::VecDeque, ops::Range};

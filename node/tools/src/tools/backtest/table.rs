@@ -3,12 +3,15 @@
 
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
-use super::values::{self, TIME_FORMS};
+use super::{
+    times::{TIME_NAMES, TimeColumns},
+    values::{self, DateOrder, TIME_FORMS},
+};
 use crate::forecast::Minute;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
-/// Usual names of the column of times.
-const TIME_NAMES: [&str; 6] = ["time", "timestamp", "minute", "period", "start", "start_utc"];
+/// Labels of a row that sums up the others.
+const TOTALS: [&str; 6] = ["total", "totals", "grand total", "sum", "summe", "gesamt"];
 /// Later columns are ignored.
 const COLUMNS_MAX: usize = 64;
 /// Lines that decide the delimiter.
@@ -19,11 +22,11 @@ const SHOWN_CHARS_MAX: usize = 40;
 /// A defect of a file. The message continues a sentence that begins with the file's name.
 pub type Defect = String;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Table {
     /// In lower case. Empty if the file has no header.
     pub header: Vec<String>,
-    pub time_column: usize,
+    pub times: TimeColumns,
     pub rows: Vec<(Minute, Row)>,
 }
 
@@ -35,26 +38,26 @@ pub struct Row {
 
 impl Table {
     /// The data begin after a header that names the column of times, or else at the first row with a time or a number.
-    pub fn parse(bytes: &[u8], rows_max: usize) -> Result<Self, Defect> {
+    pub fn parse(bytes: &[u8], rows_max: usize, order: Option<DateOrder>) -> Result<Self, Defect> {
         let text = decode(bytes)?.replace("\r\n", "\n").replace('\r', "\n");
-        let mut table = Self { header: Vec::new(), time_column: 0, rows: Vec::new() };
+        let (mut table, mut data) = (Self::default(), Vec::new());
         for row in rows(&text, delimiter(&text)) {
             let row = row?;
-            if table.rows.is_empty() {
-                if !row.is_data() && table.column(&TIME_NAMES).is_none() {
-                    table.header = row.fields().map(str::to_lowercase).collect();
-                    continue;
-                }
-                table.time_column = table.find_time_column(&row)?;
-            }
-            if table.rows.len() == rows_max {
+            if data.is_empty() && !row.is_data() && table.column(&TIME_NAMES).is_none() {
+                table.header = row.fields().map(str::to_lowercase).collect();
+            } else if data.len() == rows_max {
                 return Err(row.defect(&format!("the file has more than {rows_max} rows")));
+            } else if !row.is_total() {
+                data.push(row);
             }
-            let time = values::time(row.get(table.time_column));
-            table.rows.push((time.ok_or_else(|| row.expected(table.time_column, TIME_FORMS))?, row));
         }
-        if table.rows.is_empty() && table.column(&TIME_NAMES).is_none() {
+        if !data.is_empty() {
+            table.times = TimeColumns::find(&table.header, &data, order)?;
+        } else if table.column(&TIME_NAMES).is_none() {
             return Err(format!("line 1: there is neither a column named `time` nor a row with {TIME_FORMS}"));
+        }
+        for row in data {
+            table.rows.push((table.times.read(&row)?, row));
         }
         Ok(table)
     }
@@ -62,21 +65,6 @@ impl Table {
     /// The first column that has one of these names.
     pub fn column(&self, names: &[&str]) -> Option<usize> {
         self.header.iter().position(|name| names.contains(&name.as_str()))
-    }
-
-    /// A written time takes precedence, because a large count looks like a Unix time.
-    fn find_time_column(&self, row: &Row) -> Result<usize, Defect> {
-        let columns = |parse: fn(&str) -> Option<Minute>| -> Vec<usize> {
-            (0..row.width()).filter(|column| parse(row.get(*column)).is_some()).collect()
-        };
-        let written = columns(values::written_time);
-        match (if written.is_empty() { columns(values::time) } else { written }).as_slice() {
-            [] => Err(row.expected(row.fields().position(|field| field.contains(':')).unwrap_or(0), TIME_FORMS)),
-            [column] => Ok(*column),
-            _ => self
-                .column(&TIME_NAMES)
-                .ok_or_else(|| row.defect("several columns hold a time; name the right one `time` in the header")),
-        }
     }
 }
 
@@ -105,7 +93,15 @@ impl Row {
     }
 
     fn has_time(&self) -> bool {
-        self.fields().any(|field| values::time(field).is_some())
+        let has_parts = || self.fields().any(values::is_clock) && self.fields().any(values::is_day);
+        self.fields().any(|field| values::time(field).is_some() || values::has_written_time(field)) || has_parts()
+    }
+
+    /// A sum may look like a Unix time, so only a written one makes it an ordinary row.
+    fn is_total(&self) -> bool {
+        let is_label = |field: &str| TOTALS.iter().any(|total| field.trim_end_matches(':').eq_ignore_ascii_case(total));
+        self.fields().find(|field| !field.is_empty()).is_some_and(is_label)
+            && !self.fields().any(|field| values::has_written_time(field) || values::is_day(field))
     }
 
     /// True also for a row with a malformed time, which must not be skipped as a title.

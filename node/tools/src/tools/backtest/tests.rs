@@ -56,6 +56,9 @@ fn a_trace_reads_the_same_however_it_was_saved() {
         plain.replace("period,count\n", ""),
         format!("sep=;\nExport of 2030-06-02 09:00\n\n{};\n# end", plain.replace(',', ";").replace("1200", "1 200,0")),
         "\"count\", \"time\"\n\n9, \"2030-06-01T15:33Z\"\n7,2030-06-01T15:31Z,\n1200,2030-06-01T15:30Z".into(),
+        format!("{}Total,\"1,216\"", plain.replace("1200", "\"1,200\"")),
+        format!("{};Grand total;1.216", plain.replace(',', ";").replace("1200", "1.200")),
+        "Date,Time,TZ,n\n2030-06-01,17:30,UTC+2,1200\n2030-06-01,15:31,Z,7\n2030-06-01,16:33,Europe/London,9".into(),
         "#,at,Requests\n1,1906558200,1.2E+03\n2,1906558260,7\n3,1906558380,9\n".into(),
     ];
     for bytes in texts.map(String::into_bytes).into_iter().chain([utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)]) {
@@ -90,9 +93,13 @@ fn a_time_has_many_spellings_and_an_ambiguous_one_is_refused() {
 fn a_defect_of_a_trace_names_its_line() {
     for (rows, expected) in [
         ("", "line 1: there are no rows"),
-        ("01/06/2030 15:30,1\n2030-06-01 15:31,1", "line 2: \"01/06/2030 15:30\" is not a time"),
+        (
+            "01/06/2030 15:30,1\n2030-06-01 15:31,1",
+            "line 2: \"01/06/2030 15:30\" is not clear about day and month; give --date-order",
+        ),
         ("2030-06-01 15:30,1\r\n\r\n\r\nTotal\u{1b},1", "line 5: \"Total\\u{1b}\" is not a time"),
-        ("2030-06-01 15:30,\"1,200\"", "line 2: \"1,200\" is not a count"),
+        ("2030-06-01 15:30,\"1,20\"", "line 2: \"1,20\" is not a count"),
+        ("2030-06-01 15:30,1.250\n2030-06-01 15:31,0.500", "line 2: \"1.250\" is not a count"),
         ("2030-06-01 15:30,1.000", "line 2: \"1.000\" is not a count"),
         ("2030-06-01 15:30,-1", "line 2: \"-1\" is not a count"),
         ("2030-06-01 15:30,1,200", "line 2: the row has more fields"),
@@ -120,6 +127,24 @@ fn a_calendar_has_kinds_only_in_a_column_of_that_name() {
 }
 
 #[test]
+fn a_fixture_list_may_have_its_days_clocks_and_zones_in_columns() {
+    let expected: Calendar = [START, START + 12 * DAY_MINUTES].map(|start| (start, None)).into_iter().collect();
+    for text in [
+        "Div,Date,Time,Score\nL1,2030-06-01,15:30,2:1\nL1,2030-06-13,15:30,21:19",
+        "Date,Time\n2030-06-01 00:00:00,15:30:00\n2030-06-13 00:00:00,3:30 PM",
+        "2030-06-01 00:00,15:30\n2030-06-13 00:00,15:30",
+        "Date;Kick-off\n01/06/30;15:30\n13/06/30;15:30",
+        "start,length\n6/1/2030 3:30 PM,01:45\n6/13/2030 3:30 PM,01:45",
+        "start,Time zone\n2030-06-01 11:30,America/New_York\n2030-06-13 21:00,+5:30",
+    ] {
+        assert_eq!(files::calendar(text.as_bytes()).as_ref(), Ok(&expected), "{text}");
+    }
+    for (text, order) in [("01/06/2030 15:30", files::DateOrder::Dmy), ("06/01/2030 15:30", files::DateOrder::Mdy)] {
+        assert_eq!(files::calendar_with(text.as_bytes(), Some(order)), Ok([(START, None)].into_iter().collect()));
+    }
+}
+
+#[test]
 fn a_calendar_loses_no_event_silently() {
     for (text, expected) in [
         ("start,match\n2030-06-01 15:30,\"A v B\n2030-06-02 15:30,C v D\n", "line 2: a quote is not closed"),
@@ -127,6 +152,11 @@ fn a_calendar_loses_no_event_silently() {
         ("start,match\nJun 1st 15:30,A v B\n", "line 2: \"Jun 1st 15:30\" is not a time"),
         ("start,match\n2030-06-01,A v B\n", "line 2: \"2030-06-01\" is not a time"),
         ("start,match\nTBC,A v B\n2030-06-02 15:30,C v D\n", "line 2: \"TBC\" is not a time"),
+        ("date,time\n2030-06-01 00:00,TBC\n", "line 2: \"TBC\" is not a time of day"),
+        ("date,time\n2030-06-01 00:00,15:30\n2030-06-02 01:00,15:30\n", "line 2: \"15:30\" is not a whole time"),
+        ("13/06/2030 15:30\n06/14/2030 15:30", "line 2: \"06/14/2030 15:30\" is not a time"),
+        ("start,tz\n2030-06-01 15:30,IST\n", "line 2: \"IST\" is not a time zone"),
+        ("start,tz\n2030-10-27 01:30,Europe/London\n", "line 2: its time zone skips or repeats"),
         ("a,b\n2030-06-01 15:30,2030-06-01 17:30\n", "line 2: several columns hold a time"),
     ] {
         let defect = files::calendar(text.as_bytes()).unwrap_err();

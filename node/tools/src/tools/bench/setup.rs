@@ -7,6 +7,7 @@ use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::types::{AccountId, EventId, MarketDefinition, MarketId, Reference, Refusal},
 };
+use stakehold_raft::backoff::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -21,6 +22,7 @@ use crate::client::{
 /// Calls in flight while setting up.
 const IN_FLIGHT: usize = 512;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_ms(5, 500);
 
 /// Sends an idempotent request, retrying transient errors with exponential backoff.
 ///
@@ -36,12 +38,12 @@ where
     F: Future<Output = Result<T, ClientError>>,
 {
     let started = Instant::now();
-    let mut pause = Duration::from_millis(5);
+    let mut pause = BACKOFF.first;
     loop {
         match attempt().await {
             Err(error) if is_transient(&error) && started.elapsed() < RETRY_TIMEOUT => {
                 sleep(pause).await;
-                pause = (pause * 2).min(Duration::from_millis(500));
+                pause = BACKOFF.next(pause);
             }
             answer => return answer,
         }

@@ -15,8 +15,10 @@ use super::{
 };
 use crate::tools::bots::noise::Seed;
 
-/// The ids of scheduled events. The last digit is the series, and those before it count the rounds.
-pub const EVENTS: Range<u64> = 7_700_000_000..7_800_000_000;
+/// The ids of scheduled events. The last digit is the series, and those before it count the rounds. Readers of
+/// Betfair's data need ids of 32 bits.
+pub const EVENTS: Range<u64> = 1_700_000_000..1_800_000_000;
+const _: () = assert!(EVENTS.end <= i32::MAX as u64);
 const STRIDE: u64 = 10;
 pub const BET_DELAY_S: u16 = 1;
 const RACE_RUNNERS: usize = 6;

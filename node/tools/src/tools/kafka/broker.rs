@@ -7,13 +7,14 @@ use rskafka::{
     client::{
         Client, ClientBuilder, SaslConfig,
         error::{Error, ProtocolError, RequestError},
-        partition::{Compression, OffsetAt, PartitionClient, UnknownTopicHandling},
+        partition::{OffsetAt, PartitionClient, UnknownTopicHandling},
     },
     record::Record,
 };
 
 use super::{SinkError, records};
 
+pub(super) const CLIENT_ID: &str = "stakehold-sink";
 /// Longer than the 30 s for which a broker waits for its replicas.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 /// How long `rskafka` backs off within one request before it reports the error.
@@ -46,7 +47,7 @@ impl Destination {
     pub(super) async fn connect(&self) -> Result<Client, SinkError> {
         let backoff =
             BackoffConfig { max_backoff: super::RETRY_PAUSE, deadline: Some(RETRY_TIMEOUT), ..Default::default() };
-        let mut builder = ClientBuilder::new(self.brokers.clone()).client_id("stakehold-sink").backoff_config(backoff);
+        let mut builder = ClientBuilder::new(self.brokers.clone()).client_id(CLIENT_ID).backoff_config(backoff);
         if let Some(tls) = &self.tls {
             builder = builder.tls_config(tls.clone());
         }
@@ -114,12 +115,7 @@ pub(super) async fn last_record(partition: &PartitionClient) -> Result<Option<Re
     }
 }
 
-/// Returns once all in-sync replicas have the batch.
-pub(super) async fn append(partition: &PartitionClient, batch: Vec<Record>) -> Result<(), SinkError> {
-    request(partition.produce(batch, Compression::NoCompression)).await.map(drop)
-}
-
-async fn request<T>(call: impl Future<Output = Result<T, Error>>) -> Result<T, SinkError> {
+pub(super) async fn request<T>(call: impl Future<Output = Result<T, Error>>) -> Result<T, SinkError> {
     tokio::time::timeout(REQUEST_TIMEOUT, call).await.unwrap_or(Err(Error::Timeout)).map_err(classify)
 }
 

@@ -4,9 +4,11 @@
 //! a restart or a broker failure the sink continues from the partition's last record, so it leaves no gap.
 //!
 //! - `broker`: connections, the topic, and which errors are worth a retry.
+//! - `producer`: appends batches to a partition.
 //! - `records`: the record format and batching.
 
 mod broker;
+mod producer;
 mod records;
 
 use std::{
@@ -16,12 +18,12 @@ use std::{
 };
 
 use futures::future::try_join_all;
-use rskafka::client::{Client, partition::PartitionClient};
+use rskafka::client::Client;
 use stakehold_actors::api::Principal;
 use tokio::time::sleep;
 
 pub use self::broker::Destination;
-use self::records::Batches;
+use self::{producer::Producer, records::Batches};
 use crate::{
     auth,
     client::{
@@ -52,8 +54,8 @@ pub enum SinkError {
 /// When the nodes or the brokers cannot be reached at the start, and on any error that a retry cannot cure.
 pub async fn run(targets: &[Target], destination: &Destination) -> Result<Infallible, SinkError> {
     let Origin { cluster, cells, .. } = origin(targets).await?;
-    // Each cell has a stream and up to two connections to brokers.
-    descriptors::for_clients(3 * usize::from(cells));
+    // Each cell has a stream and up to three connections to brokers.
+    descriptors::for_clients(4 * usize::from(cells));
     let client = destination.connect().await?;
     destination.ensure_topic(&client, cells).await?;
     let sink = Sink { targets, destination, cluster, written: AtomicU64::new(0) };
@@ -100,7 +102,7 @@ struct Sink<'a> {
 
 struct Partition {
     cell: u16,
-    client: PartitionClient,
+    producer: Producer,
     /// Where the partition ended when it was opened.
     cursor: String,
 }
@@ -125,8 +127,9 @@ impl Sink<'_> {
             Some(record) => records::position(&record, &self.cluster, cell)?,
             None => ("start".into(), 0),
         };
+        let producer = Producer::connect(self.destination, cell).await?;
         tracing::info!(cell, after_sequence, "opened the partition");
-        Ok(Partition { cell, client, cursor })
+        Ok(Partition { cell, producer, cursor })
     }
 
     async fn keep_copying(&self, mut partition: Partition) -> Result<Infallible, SinkError> {
@@ -138,13 +141,13 @@ impl Sink<'_> {
         }
     }
 
-    async fn copy(&self, Partition { cell, client, cursor }: Partition) -> Result<Infallible, SinkError> {
+    async fn copy(&self, Partition { cell, producer, cursor }: Partition) -> Result<Infallible, SinkError> {
         let query = Query { cursor: Some(cursor), cells: vec![cell], ..Query::default() };
         let mut batches = Batches::new(Follower::new(self.targets, &query)?, &self.cluster);
         loop {
             let batch = batches.next().await.map_err(|error| stream_error(cell, error))?;
             let events = batch.len() as u64;
-            broker::append(&client, batch).await?;
+            producer.append(batch).await?;
             self.written.fetch_add(events, Ordering::Relaxed);
         }
     }

@@ -233,7 +233,7 @@ impl Leaves {
         let mut line = Vec::new();
         while line.trim_ascii_end().is_empty() {
             line.clear();
-            let read = self.file.by_ref().take(2 * LEAF_BYTES_MAX as u64).read_until(b'\n', &mut line);
+            let read = crate::sys::files::read_line(&mut self.file.by_ref().take(2 * LEAF_BYTES_MAX as u64), &mut line);
             if read.map_err(unreadable(&self.path))? == 0 {
                 return Ok(None);
             }

@@ -19,7 +19,7 @@ use std::{fs::File, io::Read as _, path::Path};
 
 pub use self::export::read_export;
 use crate::{
-    identity::key_file::decode,
+    identity::key_file::plain_text,
     protocol::log::checkpoint::{CHECKPOINT_BYTES_MAX, Checkpoint},
 };
 
@@ -32,7 +32,7 @@ pub fn read_text(path: &Path, bytes_max: usize) -> Result<String, String> {
     if bytes.len() > bytes_max {
         return Err(format!("{} has more than {bytes_max} bytes.", path.display()));
     }
-    let text = decode(&bytes).replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n");
+    let text = plain_text(&bytes);
     Ok(text.trim().lines().flat_map(|line| [line.trim(), "\n"]).collect())
 }
 

@@ -10,6 +10,7 @@
 //! ```
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     path::{Path, PathBuf},
 };
@@ -20,7 +21,7 @@ use stakehold_raft::seam::Entropy;
 use super::read_checkpoint;
 use crate::{
     protocol::log::{
-        checkpoint::Origin,
+        checkpoint::{Checkpoint, Origin},
         keys::{KeyKind, SigningKey, VerifierKey, check_name},
         proof::ConsistencyProof,
         tree::root_of,
@@ -36,6 +37,8 @@ pub struct Witness {
     dir: PathBuf,
     key: SigningKey,
     logs: Vec<VerifierKey>,
+    /// The files of the cosigned checkpoints, by the hash of their origin.
+    cosigned: BTreeMap<String, PathBuf>,
     /// Two witnesses with one key could cosign two histories.
     _lock: File,
 }
@@ -85,7 +88,18 @@ impl Witness {
         [CHECKPOINTS, REFUSED].iter().try_for_each(|name| files::make_dir(&dir.join(name))).map_err(failed)?;
         let public = format!("{}\n", key.verifier());
         files::replace(&dir.join("witness.vkey"), public.as_bytes(), files::PUBLIC).map_err(failed)?;
-        Ok(Self { dir: dir.into(), key, logs, _lock: lock })
+        let mut witness = Self { dir: dir.into(), key, logs, cosigned: BTreeMap::new(), _lock: lock };
+        for name in files::list(&dir.join(CHECKPOINTS)).map_err(failed)?.into_iter().flatten() {
+            if let Ok(Checkpoint { origin, .. }) = read_checkpoint(&dir.join(CHECKPOINTS).join(name)) {
+                witness.cosigned.insert(sha256(&origin.to_string()), witness.file(CHECKPOINTS, &origin));
+            }
+        }
+        Ok(witness)
+    }
+
+    /// The last cosigned checkpoint of the origin with this SHA-256, in lower-case hexadecimal.
+    pub(super) fn checkpoint(&self, origin_hash: &str) -> Result<Checkpoint, Refusal> {
+        read_checkpoint(self.cosigned.get(origin_hash).ok_or(Refusal::UnknownLog)?).map_err(|_| Refusal::Storage)
     }
 
     pub fn key(&self) -> &VerifierKey {
@@ -126,7 +140,7 @@ impl Witness {
                 ),
                 None => files::replace(&file, request.as_bytes(), files::PUBLIC),
             };
-            return Err(if is_fork { Refusal::Conflict(size) } else { Refusal::Inconsistent });
+            return Err(if proof.old_size == size { Refusal::Inconsistent } else { Refusal::Conflict(size) });
         }
         if proof.old_size != size {
             return Err(Refusal::Conflict(size));
@@ -137,6 +151,7 @@ impl Witness {
             cosigned.add_cosignature(self.key(), &line);
             let saved = files::replace(&path, cosigned.to_string().as_bytes(), files::PUBLIC);
             saved.map_err(|error| storage(format!("{} cannot be written: {error}", path.display())))?;
+            self.cosigned.insert(sha256(&origin.to_string()), path);
         }
         if last.is_none() && origin.epoch > 0 {
             tracing::warn!(%origin, "a new epoch: the log was reopened, and need not extend its earlier history");
@@ -146,7 +161,10 @@ impl Witness {
 
     /// A name may hold slashes, so the file has a hash of it.
     fn file(&self, directory: &str, Origin { name, cell, epoch }: &Origin) -> PathBuf {
-        let log: String = digest(&SHA256, name.as_bytes()).as_ref()[..8].iter().map(|b| format!("{b:02x}")).collect();
-        self.dir.join(directory).join(format!("{log}-c{}-e{epoch}", cell.0))
+        self.dir.join(directory).join(format!("{}-c{}-e{epoch}", &sha256(name)[..16], cell.0))
     }
+}
+
+fn sha256(text: &str) -> String {
+    hex::encode(digest(&SHA256, text.as_bytes()))
 }

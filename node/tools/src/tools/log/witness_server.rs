@@ -1,4 +1,4 @@
-//! Serves a [`Witness`] over HTTP/1.1, at `POST /add-checkpoint`.
+//! Serves a [`Witness`] over HTTP/1.1, at `POST /add-checkpoint` and `GET /ORIGIN_HASH/checkpoint`.
 
 use std::{
     convert::Infallible,
@@ -52,16 +52,25 @@ pub async fn serve(listener: TcpListener, witness: Witness) {
 }
 
 async fn respond(witness: &Mutex<Witness>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
-    if request.method() != Method::POST || !request.uri().path().ends_with("/add-checkpoint") {
-        return Ok(response(StatusCode::NOT_FOUND, "This witness serves only POST /add-checkpoint.\n".into()));
-    }
-    let cosigned = match timeout(READ_TIMEOUT, Limited::new(request.into_body(), BODY_BYTES_MAX).collect()).await {
-        Ok(Ok(body)) => {
-            let (body, now_s) = (body.to_bytes(), SystemClock::default().now_ms() / 1_000);
-            let mut witness = witness.lock().expect("the witness's lock is not poisoned");
-            witness.add_checkpoint(&String::from_utf8_lossy(&body), now_s)
+    let (head, body) = request.into_parts();
+    let lock = || witness.lock().expect("the witness's lock is not poisoned");
+    let cosigned = match (head.method, &Vec::from_iter(head.uri.path().rsplit('/').take(2))[..]) {
+        (Method::GET, ["checkpoint", origin_hash]) => lock().checkpoint(origin_hash).map(|last| last.to_string()),
+        (Method::POST, ["add-checkpoint", _]) => {
+            match timeout(READ_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await {
+                Ok(Ok(body)) => lock().add_checkpoint(
+                    &String::from_utf8_lossy(&body.to_bytes()),
+                    SystemClock::default().now_ms() / 1_000,
+                ),
+                _ => Err(Refusal::Malformed(format!(
+                    "the body must arrive within 10 s, with {BODY_BYTES_MAX} bytes at most"
+                ))),
+            }
         }
-        _ => Err(Refusal::Malformed(format!("the body must arrive within 10 s, with {BODY_BYTES_MAX} bytes at most"))),
+        _ => {
+            let routes = "This witness serves only POST /add-checkpoint and GET /ORIGIN_HASH/checkpoint.\n";
+            return Ok(response(StatusCode::NOT_FOUND, routes.into()));
+        }
     };
     let status = match &cosigned {
         Ok(_) => StatusCode::OK,

@@ -13,6 +13,7 @@ use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::types::{AccountId, Minor, Reference},
 };
+use stakehold_raft::backoff::Backoff;
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -25,8 +26,7 @@ use crate::{
 
 /// How long a request is retried before it fails.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
-const PAUSE_MIN: Duration = Duration::from_millis(5);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::from_ms(5, 500);
 
 /// Minimum number of maker accounts. Orders rotate among them, so that a book has many participants.
 pub const MAKERS_MIN: u64 = 8;
@@ -156,7 +156,7 @@ impl Caller {
     /// Returns a permanent error immediately, and a transient one after 30 s.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         let started = Instant::now();
-        let mut pause = PAUSE_MIN;
+        let mut pause = BACKOFF.first;
         loop {
             match self.exchange.call(request.clone()).await {
                 Err(error) if is_transient(&error) && started.elapsed() < RETRY_TIMEOUT => {
@@ -166,8 +166,8 @@ impl Caller {
                         }
                         _ => pause,
                     };
-                    sleep(wait.clamp(PAUSE_MIN, PAUSE_MAX)).await;
-                    pause = (pause * 2).min(PAUSE_MAX);
+                    sleep(wait.clamp(BACKOFF.first, BACKOFF.longest)).await;
+                    pause = BACKOFF.next(pause);
                 }
                 answer => return answer,
             }

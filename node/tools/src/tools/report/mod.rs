@@ -21,6 +21,8 @@ use std::{
 use clap::ValueEnum;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
+#[doc(hidden)]
+pub use sheet::changes_direction;
 
 use self::sheet::{Field, Sheet};
 use super::log::export::{self, ExportError};

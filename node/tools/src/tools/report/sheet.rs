@@ -68,10 +68,21 @@ impl Field {
                 let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
                 // An apostrophe of the user's is escaped too, so that a program can always remove the first.
                 let prefix = if is_formula || text.starts_with('\'') { "'" } else { "" };
-                format!("\"{prefix}{}\"", text.replace('"', "\"\""))
+                let shown = |c: char| match c {
+                    '"' => "\"\"".to_owned(),
+                    c if changes_direction(c) => c.escape_default().to_string(),
+                    c => c.into(),
+                };
+                format!("\"{prefix}{}\"", String::from_iter(text.chars().map(shown)))
             }
         }
     }
+}
+
+/// Unicode's `Bidi_Control` characters, and the deprecated controls for mirroring and shaping.
+#[doc(hidden)]
+pub fn changes_direction(c: char) -> bool {
+    matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{206f}')
 }
 
 pub(super) fn time(ms: u64) -> String {

@@ -32,6 +32,7 @@ async fn a_preflight_needs_no_token_and_allows_every_route() {
             assert!(allows("methods", route.method.as_str()), "{}", route.name);
             assert!(route.headers.iter().all(|(name, _)| allows("headers", name)), "{}", route.name);
         }
+        assert!(allows("headers", "Cache-Control") && allows("headers", "X-Requested-With"));
         assert!(allows("headers", "Authorization") && !answer.head.contains("credentials"));
     }
 }

@@ -10,9 +10,9 @@ use stakehold_actors::{
 use tokio::time::Instant;
 
 use super::{
-    Api, LoginError, PASSWORD_CHARS,
+    Api, LoginError,
     codes::{self, TOTP_DIGITS},
-    tokens, validate_password,
+    passwords, tokens,
 };
 use crate::frontend::service::clients;
 
@@ -98,7 +98,7 @@ impl Api {
         password: &str,
         address: IpAddr,
     ) -> Result<UserName, LoginError> {
-        validate_password(password)?;
+        passwords::check_new(password, self.access())?;
         self.within_budget(address, async {
             let (holder, code) = tokens::parse(tokens::RESET_CODE, code).ok_or(LoginError::Denied)?;
             let hash = self.hash_password(self.enter_hasher()?, password).await?;
@@ -137,7 +137,7 @@ impl Api {
 
     async fn check_password(&self, given: Attempt<'_>) -> Result<Step, LoginError> {
         let name = UserName::new(given.user).map_err(|_| LoginError::Denied)?.key();
-        if given.password.chars().count() > PASSWORD_CHARS.end() + TOTP_DIGITS {
+        if given.password.chars().count() > passwords::TYPED_CHARS_MAX + TOTP_DIGITS {
             return Err(LoginError::Denied);
         }
         let _turn = self.logins.name_turns.wait(name.prefix()).await?;

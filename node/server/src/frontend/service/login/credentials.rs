@@ -10,7 +10,7 @@ use stakehold_actors::{
     shell::ACCOUNT_READERS,
 };
 
-use super::{COMMIT_COST, LoginView, tokens, validate_password};
+use super::{COMMIT_COST, LoginView, passwords, tokens};
 use crate::frontend::service::{CallError, RequestContext, auth, caller::Reach};
 
 const APP_KEY_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
@@ -138,7 +138,7 @@ impl RequestContext<'_> {
     pub async fn set_password(&mut self, holder: Holder, user: &str, password: &str) -> Result<(), CallError> {
         let asker = self.authorise(holder, Change::Grant).await?;
         let (api, user) = (self.api, UserName::new(user).map_err(invalid)?);
-        validate_password(password)?;
+        passwords::check_new(password, api.access())?;
         let present = api.read_login(holder).await?;
         let place = match (&asker, present.user) {
             (Asker::Admin { .. }, _) => api.logins.hasher.wait(api.access().login_threads).await?,

@@ -33,7 +33,14 @@ impl RequestContext<'_> {
                 (Offer::Totp { secret, uri }, seed)
             }
             FactorKind::Passkey => {
-                let (options, state) = api.passkeys()?.start_enrolment(holder, &user).ok_or(ApiError::Unavailable)?;
+                let factors = match api.backend.login(LoginRequest::Read(LoginQuery::Factors(holder))).await {
+                    Ok(LoginOutcome::Factors(factors)) => factors,
+                    // The cell's leader predates the query.
+                    Ok(_) | Err(ApiError::Invalid(_)) => Vec::new(),
+                    Err(error) => return Err(error.into()),
+                };
+                let ceremony = api.passkeys()?.start_enrolment(holder, &user, &factors);
+                let (options, state) = ceremony.ok_or(ApiError::Unavailable)?;
                 (Offer::Passkey(options), state)
             }
         };

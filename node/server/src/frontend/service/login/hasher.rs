@@ -15,7 +15,7 @@ use stakehold_actors::{
 use subtle::ConstantTimeEq as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::BUSY;
+use super::{BUSY, passwords};
 
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
@@ -84,14 +84,17 @@ fn start(threads: usize) -> std::io::Result<mpsc::Sender<Job>> {
 
 impl Place {
     pub async fn hash(self, password: &str, salt: [u8; 16]) -> Result<PasswordHash, ApiError> {
-        let (password, like) = (password.to_owned(), blank(salt));
+        let (password, like) = (passwords::normalised(password), blank(salt));
         Ok(PasswordHash { output: self.run(move || argon2id(&password, &like)).await?.map_err(|_| BUSY)?, ..like })
     }
 
     pub async fn verify(self, password: &str, stored: PasswordHash) -> Result<bool, ApiError> {
         let (password, places) = (password.to_owned(), self.permit.semaphore().clone());
         let check = move || -> argon2::Result<bool> {
-            let is_right: bool = argon2id(&password, &stored)?.0.ct_eq(&stored.output.0).into();
+            let fits = |text: &str| argon2id(text, &stored).map(|output| bool::from(output.0.ct_eq(&stored.output.0)));
+            let normal = passwords::normalised(&password);
+            // Older releases hashed a password as it was typed.
+            let is_right = fits(&normal)? || (normal != password && fits(&password)?);
             if !is_right && places.available_permits() <= QUEUE_MAX / 2 {
                 thread::sleep(STORM_PAUSE);
             }
@@ -126,4 +129,22 @@ fn argon2id(password: &str, like: &PasswordHash) -> argon2::Result<Digest> {
     let mut output = [0; 32];
     argon2.hash_password_into(password.as_bytes(), &like.salt, &mut output)?;
     Ok(Digest(output))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_password_fits_in_every_unicode_form_and_a_hash_of_raw_bytes_still_works() {
+        let (hasher, composed, decomposed) = (Hasher::default(), "gr\u{fc}ne Wiese", "gru\u{308}ne Wiese");
+        let new = hasher.enter(1).unwrap().hash(decomposed, [1; 16]).await.unwrap();
+        let old = PasswordHash { output: argon2id(decomposed, &new).unwrap(), ..new };
+        assert_ne!(old, new);
+        for (typed, stored, fits) in
+            [(composed, new, true), (decomposed, new, true), (decomposed, old, true), ("grune Wiese", new, false)]
+        {
+            assert_eq!(hasher.enter(1).unwrap().verify(typed, stored).await, Ok(fits), "{typed}");
+        }
+    }
 }

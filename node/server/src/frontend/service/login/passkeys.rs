@@ -28,10 +28,12 @@ impl Passkeys {
         builder.allow_any_port(origin.is_none()).rp_name(NAME).build().ok().map(Self)
     }
 
-    pub fn start_enrolment(&self, holder: Holder, user: &UserName) -> Option<Ceremony> {
+    /// The authenticators behind `factors` are excluded.
+    pub fn start_enrolment(&self, holder: Holder, user: &UserName, factors: &[Factor]) -> Option<Ceremony> {
+        let known = Some(credentials(factors).map(|(_, credential)| credential.cred_id().clone()).collect());
         let handle = Digest::of(&postcard::to_stdvec(&holder).ok()?);
         let (handle, name) = (Uuid::from_slice(&handle.0[..16]).ok()?, user.as_str());
-        let (mut options, state) = self.0.start_securitykey_registration(handle, name, name, None, None, None).ok()?;
+        let (mut options, state) = self.0.start_securitykey_registration(handle, name, name, known, None, None).ok()?;
         // Chromium refuses the library's `credProtect` unless user verification is required.
         options.public_key.extensions = None;
         // The library's hint would steer browsers away from the device's own authenticator.
@@ -68,7 +70,12 @@ impl Passkeys {
 
 fn credentials(factors: &[Factor]) -> impl Iterator<Item = (u32, SecurityKey)> {
     let passkeys = factors.iter().filter(|factor| factor.label.kind == FactorKind::Passkey);
-    passkeys.filter_map(|factor| Some((factor.label.id, decode(&factor.secret)?)))
+    passkeys.filter_map(|factor| {
+        let mut stored: Value = decode(&factor.secret)?;
+        // The library would demand user verification for ever from a passkey that gave it at its enrolment.
+        *stored.pointer_mut("/cred/user_verified")? = false.into();
+        Some((factor.label.id, serde_json::from_value(stored).ok()?))
+    })
 }
 
 fn encode(value: &impl Serialize) -> Option<Secret> {

@@ -53,10 +53,12 @@ impl MemberMetrics {
             }
             Ok(())
         })?;
-        let help = "1 if the member has been silent for too long";
+        let help = "1 if the member is a storage node that has been silent for too long";
         to.family("member_absent", help, MetricType::Gauge, None, &|encoder| {
             for (id, node) in topology.members() {
-                encoder.encode_family(&[("member", id.to_string())])?.encode_gauge(&i64::from(node.is_absent))?;
+                // An autoscaler may stop an edge at any time.
+                let is_missed = node.is_absent && node.role == NodeRole::Storage;
+                encoder.encode_family(&[("member", id.to_string())])?.encode_gauge(&i64::from(is_missed))?;
             }
             Ok(())
         })?;

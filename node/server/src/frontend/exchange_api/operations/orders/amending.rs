@@ -1,5 +1,6 @@
 //! `cancelOrders` and `updateOrders`. Each instruction has its own outcome.
 
+use crate::protocol::order_pages::Orders;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
@@ -91,7 +92,18 @@ pub async fn update(call: &mut Call<'_>, params: UpdateParams) -> Result<Report<
     let customer_ref = customer_ref(params.customer_ref.as_deref())?;
     let change = |update: &Update| (OrderId(update.bet_id.0), Amendment::SetPersistence(update.new_persistence_type));
     let changes = params.instructions.iter().map(change).collect();
-    let outcomes = amend(call, params.market_id.0, customer_ref.as_ref(), changes).await?;
+    // This only words the report. The market decides, so that a repeated `customerRef` is found first.
+    let open = match call.context.list_orders(Orders::of(call.account, Some(params.market_id.0), true)).await {
+        Ok((Response::Orders(open), _)) => open,
+        _ => Vec::new(),
+    };
+    let mut outcomes = amend(call, params.market_id.0, customer_ref.as_ref(), changes).await?;
+    for (outcome, Update { bet_id, new_persistence_type }) in outcomes.iter_mut().zip(&params.instructions) {
+        if outcome.is_ok() && open.iter().any(|old| (old.order.0, old.persistence) == (bet_id.0, *new_persistence_type))
+        {
+            *outcome = Err(Cause::NoActionRequired.into());
+        }
+    }
     let report =
         Report::new(Some(params.market_id), customer_ref, params.instructions, outcomes, |instruction, outcome| {
             let (status, error_code) = verdict(&outcome);

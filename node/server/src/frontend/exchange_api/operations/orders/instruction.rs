@@ -68,10 +68,11 @@ impl Instruction {
             (OrderType::Limit, Some(limit), None, None) => {
                 return Ok(BatchOrder::limit(limit.order(runner, side)?, refs));
             }
-            (OrderType::LimitOnClose, None, Some(order), None) => {
+            // Some clients always send a `limitOrder`.
+            (OrderType::LimitOnClose, _, Some(order), None) => {
                 SpTerms { limit: Some(odds(order.price)?), liability: amount(order.liability)? }
             }
-            (OrderType::MarketOnClose, None, None, Some(order)) => {
+            (OrderType::MarketOnClose, _, None, Some(order)) => {
                 SpTerms { limit: None, liability: amount(order.liability)? }
             }
             _ => return Err(Flaw::InvalidOrderType),
@@ -141,7 +142,7 @@ impl PlaceReport {
     pub fn new(mut instruction: Instruction, outcome: Result<Option<OrderView>, Failure>) -> Self {
         let mut is_fill_or_kill = false;
         if let Some(limit) = &mut instruction.limit_order {
-            is_fill_or_kill = limit.time_in_force.is_some();
+            is_fill_or_kill = limit.time_in_force.is_some() && instruction.order_type == OrderType::Limit;
             // Strict clients require a size, also with a target.
             limit.size = Some(limit.stake().map_or(limit.size.unwrap_or_default(), Decimal::from_money));
         }

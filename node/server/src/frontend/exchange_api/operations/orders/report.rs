@@ -17,7 +17,7 @@ words! {
     Cause {
         BetActionError, DuplicateBetids, DuplicateTransaction, ErrorInMatcher, InsufficientFunds, InvalidAccountState,
         InvalidMarketId, InvalidMarketVersion, LossLimitExceeded, MarketNotOpenForBetting, MarketSuspended,
-        ProcessedWithErrors, ServiceUnavailable,
+        NoActionRequired, ProcessedWithErrors, ServiceUnavailable,
     }
 }
 
