@@ -26,7 +26,7 @@ pub struct Counts {
     pub refusals: u64,
     /// The stake that those bets matched, in minor units.
     pub matched: u64,
-    /// Of calls that place or replace orders, including any bet delay.
+    /// Of calls that place or replace orders, without any bet delay.
     pub latency: Histogram,
 }
 

@@ -126,5 +126,9 @@ pub const BOOK_SAFEGUARDS: u16 = 12;
 #[doc(hidden)]
 pub const CUSTOMER_ALLOWANCES: u16 = 12;
 
+/// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch.
+#[doc(hidden)]
+pub const BOUNDED_WORK: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

@@ -24,6 +24,7 @@ mod matching;
 mod notes;
 mod orders;
 mod place;
+mod plan_size;
 mod prefetch;
 mod reconcile;
 mod refs;

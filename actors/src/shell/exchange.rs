@@ -17,6 +17,7 @@ use super::{
     attach::Attachments,
     audit::Auditor,
     auth::{Auth, rights::permitted, ticket_key},
+    bet_delay,
     failure::Failure,
     feed::{BookReader, Feeds, subscription::MarketFeed},
     journal::{Journals, LogAccess},
@@ -90,7 +91,7 @@ impl Exchange {
         let feeds = Arc::new(Feeds::new(router.clone()));
         let instant_withdrawals = limits.allows_unpaid_withdrawals()
             || limits.staff_payouts.is_some() && limits.payments.is_some_and(|terms| terms.withdrawals.is_none());
-        let has_provider = limits.payments.is_some();
+        let (has_provider, queries) = (limits.payments.is_some(), Queries::new(host.clone(), &limits));
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -104,7 +105,7 @@ impl Exchange {
             this: this.clone(),
             leaders,
             auth: Auth::start(router.clone()),
-            queries: Queries::new(host.clone()),
+            queries,
             auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
             feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
@@ -125,7 +126,8 @@ impl Exchange {
             if let Some(exchange) = weak.upgrade() {
                 // Boxed: spawning moves the future several times, and it is large.
                 tokio::spawn(Box::pin(async move {
-                    let response = exchange.serve_peer(&body).await.unwrap_or_else(PeerResponse::Failed);
+                    let (served, delay_ms) = bet_delay::observe(pin!(exchange.serve_peer(&body))).await;
+                    let response = PeerResponse::after_delay((served.unwrap_or_else(PeerResponse::Failed), delay_ms));
                     replier.reply_with(|frame| encode(&response, frame));
                 }));
             }
@@ -222,8 +224,8 @@ impl Exchange {
         };
         // In a task of its own, so that hanging up during the bet delay does not cancel the ticket.
         let (call, request) = (call.clone(), request.clone());
-        let placed = tokio::spawn(Box::pin(async move { this.book_gateway(&call).serve(&request, None).await }));
-        placed.await.unwrap_or(Err(ApiError::Unknown))
+        let place = async move { bet_delay::observe(pin!(this.book_gateway(&call).serve(&request, None))).await };
+        tokio::spawn(Box::pin(place)).await.map_or(Err(ApiError::Unknown), bet_delay::pass_on)
     }
 
     fn book_gateway<'a>(&'a self, call: &'a Call) -> BookGateway<'a, Self> {
@@ -246,12 +248,14 @@ impl Exchange {
     /// As for [`Exchange::call`].
     pub async fn call_because(&self, call: Call, reason: &str) -> Result<(Response, Details), ApiError> {
         let begun = self.stats.begin(&call.request);
-        let outcome = match self.tracer.get() {
-            Some(tracer) if tracer.sample() => Box::pin(self.call_traced(tracer, call, reason)).await,
-            _ => self.respond(call, Some(reason)).await,
+        let (outcome, delay_ms) = match self.tracer.get() {
+            Some(tracer) if tracer.sample() => {
+                bet_delay::observe(Box::pin(self.call_traced(tracer, call, reason)).as_mut()).await
+            }
+            _ => bet_delay::observe(pin!(self.respond(call, Some(reason)))).await,
         };
-        self.stats.finish(begun, outcome.as_ref().map(|(response, _)| response));
-        outcome
+        self.stats.finish(begun, delay_ms, outcome.as_ref().map(|(response, _)| response));
+        bet_delay::pass_on((outcome, delay_ms))
     }
 
     /// Subscribes to a market. The feed's first read shows whether the market exists.
@@ -456,7 +460,7 @@ impl LocalHandler for Exchange {
                 return Ok((Response::Done, Details::default()));
             }
             if call.request.is_read() {
-                return Box::pin(self.queries.serve(&leader.replica, &call.request)).await;
+                return Box::pin(self.queries.serve(&leader.replica, call)).await;
             }
             let served = leader::requests::serve(&self.leaders, leader, call, first_sent, reason).await;
             self.queries.complete_write(&self.leaders, leader, &call.request, served).await

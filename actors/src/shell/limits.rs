@@ -37,6 +37,13 @@ pub struct Limits {
     /// Whether a withdrawal awaits approval if it needs money that came through a provider and was never bet.
     #[doc(hidden)]
     pub approve_unplayed: bool,
+    /// Milliseconds of work per second that one account's reads may cause on this node, and likewise its cross-matched
+    /// orders. 0 is no limit.
+    #[doc(hidden)]
+    pub account_work_ms: u32,
+    /// Resting orders in one market from which an account can place no more. 0 is no limit.
+    #[doc(hidden)]
+    pub resting_orders: usize,
 }
 
 impl Limits {
@@ -60,6 +67,8 @@ impl Default for Limits {
             payments: None,
             staff_payouts: None,
             approve_unplayed: false,
+            account_work_ms: 0,
+            resting_orders: 0,
         }
     }
 }

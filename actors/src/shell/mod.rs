@@ -11,7 +11,7 @@
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
 //! | [`replica`] | Reads from and proposes to one local cell |
-//! | [`failure`], [`limits`], [`trace`] | The shared error type, settings and spans |
+//! | [`failure`], [`limits`], [`trace`], [`work`], [`bet_delay`] | The shared error type, settings, spans and measurements |
 //!
 //! Nothing here is durable. All durable state is in the cells' logs, so actors that overlap during a leader change
 //! are harmless.
@@ -19,6 +19,8 @@
 mod attach;
 mod audit;
 mod auth;
+#[doc(hidden)]
+pub mod bet_delay;
 mod exchange;
 mod failure;
 mod feed;
@@ -36,6 +38,8 @@ mod router;
 mod sportsbook;
 mod status;
 pub mod trace;
+#[doc(hidden)]
+pub mod work;
 
 pub use auth::rights::{is_harmless, permitted, scope_for};
 pub use exchange::Exchange;

@@ -76,6 +76,7 @@ impl<H: LocalHandler> BookGateway<'_, H> {
             return Ok(held);
         }
         timer::sleep(Duration::from_millis(delay_ms)).await;
+        super::bet_delay::note(delay_ms);
         let confirm = async {
             let mut second = self.odds_of(&request.legs, good_until).await?;
             for (now, before) in second.iter_mut().zip(&first) {

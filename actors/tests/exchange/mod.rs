@@ -9,6 +9,7 @@ mod calls;
 mod capacity;
 mod catalogue;
 mod exact_funds;
+mod fairness;
 mod filed_markets;
 mod final_markets;
 mod leaders;

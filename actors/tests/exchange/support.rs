@@ -144,6 +144,7 @@ pub struct Cluster {
     nodes: BTreeMap<NodeId, Node>,
     boots: u64,
     calls: AtomicU64,
+    limits: Limits,
 }
 
 impl Cluster {
@@ -160,6 +161,10 @@ impl Cluster {
 
     /// As [`Self::of`], with this many Raft groups.
     pub async fn grouped(nodes: u16, cells: u16, groups: Option<u16>) -> Self {
+        Self::limited(nodes, cells, groups, Limits::default()).await
+    }
+
+    pub async fn limited(nodes: u16, cells: u16, groups: Option<u16>, limits: Limits) -> Self {
         let mut config = HostConfig::new(Cells::new(cells).unwrap(), (1..=nodes).map(NodeId));
         config.groups = groups;
         config.extra = vec![CellId::META];
@@ -176,6 +181,7 @@ impl Cluster {
             nodes: BTreeMap::new(),
             boots: 0,
             calls: AtomicU64::new(0),
+            limits,
         };
         for node in 1..=nodes {
             cluster.boot(node).await;
@@ -185,7 +191,7 @@ impl Cluster {
 
     pub async fn boot(&mut self, node: u16) {
         let (world, host) = self.boot_host(node).await;
-        let exchange = Exchange::start(world, host.clone(), self.config.cells, Limits::default());
+        let exchange = Exchange::start(world, host.clone(), self.config.cells, self.limits.clone());
         self.nodes.insert(NodeId(node), Node { host, exchange });
     }
 

@@ -120,7 +120,7 @@ const LAYERS: &[Layers] = &[
             &["leader"],
             &["router"],
             &["replica"],
-            &["failure", "limits", "trace"],
+            &["failure", "limits", "trace", "work", "bet_delay"],
         ],
     },
 ];

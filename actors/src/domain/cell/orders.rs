@@ -223,6 +223,9 @@ impl Cell {
         }
         self.check_terms(&slot.market, instruction)?;
         slot.market.check_delay_rules(instruction)?;
+        if let Some(short) = slot.market.shortfall_before_plan(instruction, money, self.format) {
+            return Err(PlaceError::Short(short));
+        }
         self.check_rounding(&slot.market, instruction)?;
         if slot.market.has_firm_delay() {
             return self.begin_delay(ctx, instruction, admission, money).map(Taken::Delayed);
@@ -245,6 +248,7 @@ impl Cell {
         let stamp = ctx.stamp;
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
         let stays_post_only = self.format >= format::STAYS_POST_ONLY;
+        let format = self.format;
         let (view, self_cancelled) = self
             .on_market(ctx, id, TRADING, |market, changes| {
                 let view = match instruction.action() {
@@ -258,7 +262,7 @@ impl Cell {
                         }
                         placed
                     }
-                    Action::Batch(batch) => return market.place_batch(order, batch, money, others, changes),
+                    Action::Batch(batch) => return market.place_batch(order, batch, money, others, format, changes),
                     Action::CashOut(_) => unreachable!("a cash-out has returned above"),
                     Action::Replace(replacement) => {
                         let request = ReplaceRequest { index: instruction.reference().1, ..replacement.into() };

@@ -182,6 +182,9 @@ impl Cell {
         if self.check_terms(&slot.market, instruction).and(slot.market.check_delay_rules(instruction)).is_err() {
             return Needed::Funds(Minor::ZERO);
         }
+        if let Some(short) = slot.market.shortfall_before_plan(instruction, Minor::ZERO, self.format) {
+            return Needed::Funds(short);
+        }
         let exposure = match instruction.action() {
             Action::Place(order) => slot.market.exposure_with(order),
             Action::Batch(batch) => slot.market.exposure_with_batch(batch).map_err(|refused| refused.refusal),

@@ -8,8 +8,13 @@
 use smallvec::SmallVec;
 
 use super::{
-    Changes, Market, PlaceError, check::Checked, matching::WithdrawReason, orders::Flags, place::NewOrder,
-    route::Offers,
+    Changes, Market, PlaceError,
+    check::Checked,
+    matching::WithdrawReason,
+    orders::Flags,
+    place::NewOrder,
+    plan_size::BATCH_MAKERS_MAX,
+    route::{Offers, Taker},
 };
 use crate::domain::{
     format,
@@ -39,6 +44,7 @@ impl Market {
         batch: &Batch,
         mut funded: Minor,
         event_exposure_others: Minor,
+        format: u16,
         out: &mut Changes,
     ) -> Result<(OrderView, SelfCancels), PlaceError> {
         self.begin(out);
@@ -51,6 +57,7 @@ impl Market {
 
         let account = account.unwrap_or_else(|| self.accounts.enter(batch.account));
         let (first, mut self_cancels) = (OrderNo(self.order_count()), SelfCancels::new());
+        let mut planned = 0;
         for ((order, checked), given) in orders.iter().zip(&batch.orders) {
             let id = OrderId(first_id.0 + u64::from(order.index));
             let number = self.record_order(
@@ -60,12 +67,16 @@ impl Market {
                 out,
             );
             self.label_newest(&given.refs);
+            let offers = if planned < BATCH_MAKERS_MAX { Offers::All } else { Offers::Direct };
+            if offers == Offers::All && given.order_type == OrderType::Limit && format >= format::BOUNDED_WORK {
+                planned += self.plan_size(checked.runner, order.side, checked.tick);
+            }
             if given.order_type != OrderType::Limit {
                 self.note_sp_order(number);
-            } else if self.is_killed(order, *checked, has_waited) {
+            } else if self.is_killed(order, *checked, offers, has_waited) {
                 self.withdraw_rest(number, WithdrawReason::Cancelled, out);
             } else {
-                self.execute(number, order, out);
+                self.execute(number, order, offers, out);
             }
             if !out.self_cancelled.is_empty() {
                 self_cancels.push((id, std::mem::take(&mut out.self_cancelled)));
@@ -115,11 +126,10 @@ impl Market {
     }
 
     /// The conditions that depend on the book, which the batch's earlier orders or its delay may have changed.
-    fn is_killed(&self, order: &OrderRequest, checked: Checked, has_waited: bool) -> bool {
-        let would_take = || order.post_only && self.would_match(self.taker(order, checked));
-        self.lacks_offers(order, checked)
-            || ((order.index > 0 || has_waited)
-                && (would_take() || self.gains_by_rounding(order, checked, Offers::All)))
+    fn is_killed(&self, order: &OrderRequest, checked: Checked, offers: Offers, has_waited: bool) -> bool {
+        let would_take = || order.post_only && self.would_match(Taker { offers, ..self.taker(order, checked) });
+        self.lacks_offers(order, checked, offers)
+            || ((order.index > 0 || has_waited) && (would_take() || self.gains_by_rounding(order, checked, offers)))
     }
 
     fn gains_by_rounding(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked, offers: Offers) -> bool {

@@ -110,6 +110,12 @@ impl Market {
         trial.result
     }
 
+    /// The side of each hedge that the cash-out needs.
+    pub(super) fn hedges(&self, call: &CashOut) -> impl Iterator<Item = Side> {
+        let targets = self.account_number(call.account).map(|account| self.targets(account, call.share_bp));
+        targets.into_iter().flatten().map(|target| target.side)
+    }
+
     /// The account's profit in the worst result, whatever the policy for non-runners.
     fn worst_case(&self, account: u32) -> Minor {
         let (winners, complete) = (usize::from(self.definition.winners), self.definition.complete);
@@ -179,7 +185,7 @@ impl Market {
             let new = NewOrder::of(&order, OrderId(first_id.0 + u64::from(index)), out.now, account);
             let checked = Checked { runner, tick, persistence: order.persistence, flags: Flags::default() };
             let number = self.record_order(new, checked, Minor::ZERO, out);
-            self.execute(number, &order, out);
+            self.execute(number, &order, Offers::All, out);
             if self.order_ref(number).matched == Minor::ZERO {
                 // The house's guard can reject a part of a virtual offer that it accepts whole.
                 return Err(Refusal::NotFilled);

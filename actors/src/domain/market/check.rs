@@ -58,7 +58,7 @@ impl Market {
     pub(super) fn check(&self, order: &OrderRequest) -> Result<Checked, Refusal> {
         self.accepts_orders()?;
         let checked = self.check_limit_order(order, Offers::All)?;
-        if self.lacks_offers(order, checked) { Err(Refusal::NotFilled) } else { Ok(checked) }
+        if self.lacks_offers(order, checked, Offers::All) { Err(Refusal::NotFilled) } else { Ok(checked) }
     }
 
     pub(super) fn live_runner(&self, id: RunnerId) -> Result<u16, Refusal> {
@@ -91,8 +91,8 @@ impl Market {
     }
 
     /// Whether the order is a fill-or-kill that cannot reach its minimum.
-    pub(super) fn lacks_offers(&self, order: &OrderRequest, checked: Checked) -> bool {
-        order.fill_or_kill && !self.can_fill(order, checked, order.min_fill.unwrap_or(order.size))
+    pub(super) fn lacks_offers(&self, order: &OrderRequest, checked: Checked, offers: Offers) -> bool {
+        order.fill_or_kill && !self.can_fill(order, checked, offers, order.min_fill.unwrap_or(order.size))
     }
 
     /// Applies the rules for a new order, except the stake limits.
@@ -191,8 +191,8 @@ impl Market {
     }
 
     /// Whether other accounts offer at least `least` at the limit or better.
-    fn can_fill(&self, order: &OrderRequest, checked: Checked, least: Minor) -> bool {
-        if let Some(route) = self.route(self.taker(order, checked)) {
+    fn can_fill(&self, order: &OrderRequest, checked: Checked, offers: Offers, least: Minor) -> bool {
+        if let Some(route) = self.route(Taker { offers, ..self.taker(order, checked) }) {
             return route.matched >= least;
         }
         let own = self.account_number(order.account);

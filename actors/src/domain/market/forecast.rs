@@ -33,7 +33,8 @@ impl Forecast {
     /// Returns `None` once an earlier order would match or exceed the market cap, since that may return money on which
     /// later orders rely.
     pub fn add(&mut self, market: &Market, order: &OrderRequest, format: u16) -> Option<Minor> {
-        let before = self.exposure?;
+        let before = self.exposure.take().filter(|_| !market.is_funded_first(order, format))?;
+        self.exposure = Some(before);
         let checked = market.check(order).and_then(|checked| market.check_rounding(order, format).map(|()| checked));
         let Ok(checked @ Checked { runner, .. }) = checked else { return Some(Minor::ZERO) };
         self.rule.resize(self.positions.get_mut(runner), &mut self.stakes, checked.open(order.side, order.size));

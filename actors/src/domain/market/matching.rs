@@ -7,6 +7,7 @@ use super::{
     Changes, Market, SELF_CANCELS_MAX,
     fills::FillNo,
     orders::{Fill, Order},
+    route::{Offers, Taker},
 };
 use crate::domain::{
     ordering::order_details::LapseReason,
@@ -32,10 +33,10 @@ impl Market {
         assert!(out.is_empty(), "the changes of the previous operation were not taken");
     }
 
-    /// Matches an incoming order against direct and virtual offers.
-    pub(super) fn cross(&mut self, taker: OrderNo, out: &mut Changes) {
+    /// Matches an incoming order against these offers.
+    pub(super) fn cross(&mut self, taker: OrderNo, offers: Offers, out: &mut Changes) {
         if self.extension.house.is_some()
-            && let Some(route) = self.route(self.order_ref(taker).into())
+            && let Some(route) = self.route(Taker { offers, ..self.order_ref(taker).into() })
         {
             self.follow(taker, route, out);
         }

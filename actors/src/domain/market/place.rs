@@ -77,7 +77,7 @@ impl Market {
 
         let account = account.unwrap_or_else(|| self.accounts.enter(order.account));
         let number = self.record_order(NewOrder::of(order, id, stamp, account), checked, funded, out);
-        self.execute(number, order, out);
+        self.execute(number, order, Offers::All, out);
         self.finish(out, false);
         Ok(self.order_view(number))
     }
@@ -143,7 +143,7 @@ impl Market {
     ) -> OrderView {
         let number = self.record_order(new, checked, funded, out);
         self.label_newest(&self.refs_of(old));
-        self.cross(number, out);
+        self.cross(number, Offers::All, out);
         self.rest(number, out);
         self.finish(out, false);
         self.order_view(number)
@@ -158,8 +158,8 @@ impl Market {
     }
 
     /// Matches a recorded limit order, and rests or kills the remainder.
-    pub(super) fn execute(&mut self, number: OrderNo, order: &OrderRequest, out: &mut Changes) {
-        self.cross(number, out);
+    pub(super) fn execute(&mut self, number: OrderNo, order: &OrderRequest, offers: Offers, out: &mut Changes) {
+        self.cross(number, offers, out);
         if order.fill_or_kill {
             self.withdraw_rest(number, WithdrawReason::Cancelled, out);
         } else {

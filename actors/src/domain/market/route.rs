@@ -4,7 +4,7 @@
 use super::{Market, check::Checked, orders::Order};
 use crate::domain::{
     trading::{
-        book::{OrderNo, Resting, accepts, opposite},
+        book::{Book, OrderNo, Resting, accepts, opposite},
         cross::{pot, rungs, stake_for, virtual_price},
         ladder::Tick,
     },
@@ -12,7 +12,7 @@ use crate::domain::{
 };
 
 /// Resting orders that one order sees on each other runner. This and the next limit bound the work of a plan.
-const MAKERS_MAX: usize = 256;
+pub(super) const MAKERS_MAX: usize = 256;
 /// Virtual prices that one order tries.
 const TRIES_MAX: usize = 64;
 /// Stakes tried at a price, from the largest down, for one at which rounding costs the house nothing.
@@ -77,9 +77,11 @@ impl Market {
 
     /// `None` if no virtual price is within the limit, as in a market without cross-matching.
     pub(super) fn route(&self, taker: Taker) -> Option<Route> {
-        self.extension.house.as_ref().filter(|_| taker.offers == Offers::All)?;
-        let Taker { account, runner, side, limit, size, .. } = taker;
-        let mut others = self.other_runners(taker)?;
+        let Taker { account, runner, side, limit, size, offers } = taker;
+        if offers == Offers::Direct || !self.reaches_virtual_price(runner, side, limit) {
+            return None;
+        }
+        let mut others = self.other_runners(taker);
         let mut direct = self.offered_to(account, runner, side, limit).peekable();
         let mut route = Route::default();
         while route.matched < size {
@@ -100,16 +102,22 @@ impl Market {
         Some(route)
     }
 
-    fn other_runners(&self, Taker { account, runner, side, limit, .. }: Taker) -> Option<OtherRunners> {
-        let books = self.runners.iter().zip(0..).filter(|(_, other)| *other != runner).map(|(other, _)| &other.book);
-        let best = books.clone().map(|book| book.best(side).map(Tick::price));
-        virtual_price(side, best).filter(|tick| accepts(side, limit, *tick))?;
+    fn other_books(&self, runner: u16) -> impl Iterator<Item = &Book> {
+        self.runners.iter().zip(0..).filter(move |(_, other)| *other != runner).map(|(other, _)| &other.book)
+    }
+
+    pub(super) fn reaches_virtual_price(&self, runner: u16, side: Side, limit: Tick) -> bool {
+        let best = self.other_books(runner).map(|book| book.best(side).map(Tick::price));
+        self.extension.house.is_some() && virtual_price(side, best).is_some_and(|tick| accepts(side, limit, tick))
+    }
+
+    fn other_runners(&self, Taker { account, runner, side, .. }: Taker) -> OtherRunners {
         let house = opposite(side);
-        let queues = books.map(|book| {
+        let queues = self.other_books(runner).map(|book| {
             let seen = book.against(house, Tick::any_price(house)).take(MAKERS_MAX);
             Queue::new(seen.filter(|maker| Some(self.order_ref(maker.order).account) != account).collect())
         });
-        Some(OtherRunners { side, queues: queues.collect(), tries_left: TRIES_MAX, last_tried: None })
+        OtherRunners { side, queues: queues.collect(), tries_left: TRIES_MAX, last_tried: None }
     }
 }
 

@@ -193,6 +193,11 @@ impl Market {
         self.margin_of(self.account_number(account))
     }
 
+    /// The number of the account's orders in the book.
+    pub(crate) fn resting_count(&self, account: AccountId) -> usize {
+        self.account_number(account).map_or(0, |number| self.accounts[number as usize].resting.len())
+    }
+
     pub(super) fn margin_of(&self, account: Option<u32>) -> Minor {
         account.map_or(Minor::ZERO, |number| self.accounts[number as usize].margin)
     }

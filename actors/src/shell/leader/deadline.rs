@@ -1,13 +1,14 @@
 //! The deadline of a call on its leader, which the bet delay extends.
 
-use std::{pin::Pin, time::Duration};
+use std::{pin::Pin, sync::Arc, time::Duration};
 
 use stakehold_raft::{CellId, timer};
 
-use super::Leaders;
+use super::{Leaders, cell::CellLeader};
 use crate::{
     api::Call,
-    shell::{failure::Failure, router::call::RESPONSE_GRACE_MS},
+    domain::{cell::Cell, format::BOUNDED_WORK},
+    shell::{bet_delay, failure::Failure, router::call::RESPONSE_GRACE_MS},
 };
 
 /// Runs `work` unless the call is already late, and fails with `Unknown` at the deadline. Without a quorum a proposal
@@ -30,6 +31,11 @@ pub async fn enforce<T>(
         return Err(Failure::UNAVAILABLE);
     }
     if let Ok(result) = timer::timeout(Duration::from_millis(left_ms), work.as_mut()).await {
+        // A gateway of an older release could not decode the time.
+        let knows = |leader: Arc<CellLeader>| leader.replica.read(Cell::format) >= BOUNDED_WORK;
+        if delay_ms > 0 && leaders.local.get(cell).is_some_and(knows) {
+            bet_delay::note(delay_ms.min(leaders.router.now_ms().saturating_sub(now)));
+        }
         return result;
     }
     // A retry may have joined an attempt that began under a longer bet delay.

@@ -19,6 +19,7 @@ use super::{
     in_flight::{Decision, InFlightOrder, InFlightOrders, OrderResult, OrderVerdict},
     order::{CallContext, OrderTask},
     orphans::Orphans,
+    pacing::Turn,
     reply::Reply,
     sequencer::BatchSequencer,
 };
@@ -59,6 +60,7 @@ pub enum MarketMessage {
 pub struct AdmittedOrder {
     pub instruction: Instruction,
     pub permit: Permit,
+    pub turn: Option<Box<Turn>>,
     pub reply: Reply<OrderVerdict>,
 }
 
@@ -118,7 +120,7 @@ impl MarketActor {
         let (fundings, sender) =
             self.funds_together(&orders).then(|| FundingBatch::new(leaders.clone(), context.request_id)).unzip();
         let sequencers = BatchSequencer::chain(orders.len());
-        for (AdmittedOrder { instruction, permit, reply }, sequencer) in orders.into_iter().zip(sequencers) {
+        for (AdmittedOrder { instruction, permit, turn, reply }, sequencer) in orders.into_iter().zip(sequencers) {
             let mut task = Box::new(OrderTask::new(
                 leaders.clone(),
                 self.replica.clone(),
@@ -130,7 +132,13 @@ impl MarketActor {
             ));
             if self.in_flight.register(&task.order, reply.accept()) {
                 self.tasks.push(Box::pin(async move {
+                    if let Some(turn) = &turn {
+                        turn.begin().await;
+                    }
                     let result = task.run().await;
+                    if let Some(turn) = turn {
+                        turn.end(&result);
+                    }
                     Some((task, result))
                 }));
             }

@@ -1,6 +1,6 @@
 //! Executes writes on the cells that this node leads.
 //!
-//! [`requests`] turns a call into commands or orders. They pass [`admission`] control and go to a [`market`] or
+//! [`requests`] turns a call into commands or orders. They pass [`admission`] control and [`pacing`], and go to a [`market`] or
 //! [`wallet`] actor of the cell's [`CellLeader`]. Each order runs as an [`order`] task, which gets its money through
 //! [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
 //! [`direct`] carries the node's own requests, for [`logins`] and [`admin`].
@@ -29,6 +29,7 @@ pub mod maintenance;
 mod market;
 mod order;
 mod orphans;
+mod pacing;
 mod payments;
 mod rejected_fundings;
 mod reply;
@@ -47,7 +48,9 @@ use std::{
 use smallvec::SmallVec;
 use stakehold_raft::reached;
 
-use self::{actor::Entity, backlog::Backlog, cell::CellLeader, market::MarketActor, wallet::WalletActor};
+use self::{
+    actor::Entity, backlog::Backlog, cell::CellLeader, market::MarketActor, pacing::Pacing, wallet::WalletActor,
+};
 use super::{
     failure::Failure,
     limits::Limits,
@@ -66,14 +69,15 @@ pub struct Leaders {
     router: Arc<Router>,
     pub local: LocalCells<CellLeader>,
     backlog: Backlog,
+    pacing: Pacing,
     release_wait: Duration,
 }
 
 impl Leaders {
     pub fn new(router: Arc<Router>, limits: &Limits) -> Self {
         let local = LocalCells::default();
-        let backlog = Backlog::new(limits, router.cells);
-        Self { router, local, backlog, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
+        let (backlog, pacing) = (Backlog::new(limits, router.cells), Pacing::new(limits));
+        Self { router, local, backlog, pacing, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
     }
 
     pub fn actor_restarts(&self) -> [(&'static str, u64); 2] {

@@ -50,7 +50,7 @@ pub async fn serve(
         Request::Place { market, ref reference, .. }
         | Request::PlaceWith { market, ref reference, .. }
         | Request::ReplaceAll { market, ref reference, .. } => {
-            let (replies, _backlog) = submit(leaders, leader, market, instructions::of(&call.request), context)?;
+            let (replies, _backlog) = submit(leaders, leader, market, call, context)?;
             let mut results = Vec::with_capacity(replies.len());
             for (reply, index) in replies.into_iter().zip(0..) {
                 results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
@@ -63,18 +63,16 @@ pub async fn serve(
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
         Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => {
-            let (mut replies, _backlog) = submit(leaders, leader, market, instructions::of(&call.request), context)?;
+            let (mut replies, _backlog) = submit(leaders, leader, market, call, context)?;
             Ok(Response::Order(replies.remove(0).await??))
         }
         Request::PlaceBatch(ref batch) => {
             let _permits = admit_later_orders(leader, batch)?;
-            let (mut replies, _backlog) =
-                submit(leaders, leader, batch.market, instructions::of(&call.request), context)?;
+            let (mut replies, _backlog) = submit(leaders, leader, batch.market, call, context)?;
             verdicts::of_batch(replies.remove(0).await?, &leader.replica, batch)
         }
         Request::CashOut(ref cash_out) => {
-            let (mut replies, _backlog) =
-                submit(leaders, leader, cash_out.market, instructions::of(&call.request), context)?;
+            let (mut replies, _backlog) = submit(leaders, leader, cash_out.market, call, context)?;
             replies.remove(0).await??;
             verdicts::of_cash_out(&leader.replica, cash_out)
         }
@@ -88,9 +86,10 @@ fn submit<'a>(
     leaders: &'a Arc<Leaders>,
     leader: &CellLeader,
     market: MarketId,
-    instructions: MostlyOne<Instruction>,
+    call: &Call,
     context: CallContext,
 ) -> Result<(Replies, Option<BacklogPermit<'a>>), Failure> {
+    let instructions = instructions::of(&call.request);
     // An order's first commit may be in the wallet's cell. Without a quorum here, each attempt would strand that money
     // until the quorum returns. A deposed leader would also stamp the order with stale epochs and a stale bet delay.
     let replica = &leader.replica;
@@ -112,9 +111,17 @@ fn submit<'a>(
         Some(leaders.backlog.admit(orders, others)?)
     };
     let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
+    let turns = match (call.principal, instructions.first()) {
+        (Principal::Account(account), Some(first)) => replica.read(|cell| {
+            leaders.pacing.check_resting(cell, first)?;
+            leaders.pacing.turns(cell, account, &instructions)
+        })?,
+        _ => MostlyOne::new(),
+    };
+    let mut turns = turns.into_iter();
     let admitted = instructions.into_iter().zip(permits).map(|(instruction, permit)| {
         let (reply, verdict) = reply::channel();
-        (AdmittedOrder { instruction, permit, reply }, verdict)
+        (AdmittedOrder { instruction, permit, turn: turns.next().flatten(), reply }, verdict)
     });
     let (orders, verdicts) = admitted.unzip();
     leader.markets.send(market, MarketMessage::Orders { leaders: leaders.clone(), context, orders });

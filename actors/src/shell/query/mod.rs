@@ -6,24 +6,28 @@ pub mod fan_out;
 pub mod funds;
 mod orders;
 mod pages;
+mod projections;
 mod settlements;
 mod sportsbook;
 mod trades;
 
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use stakehold_raft::{
     history::{self, Gather},
-    reached,
+    reached, timer,
 };
 use tokio::sync::Semaphore;
 
+use self::projections::Projections;
 use super::{
     failure::Failure,
+    limits::Limits,
     replica::{CellReplica, ExchangeHost},
+    work::{Debts, metered},
 };
 use crate::{
-    api::{ApiError, Details, OrdersPage, Request, Response, payments::PaymentRequest},
+    api::{ApiError, Call, Details, OrdersPage, Principal, Request, Response, payments::PaymentRequest},
     domain::{cell::Cell, types::Refusal},
 };
 
@@ -31,20 +35,35 @@ use crate::{
 const ARCHIVE_READS_MAX: usize = 8;
 /// No node can supply a volume right now. Not `Unavailable`, which would send the gateway looking for another leader.
 const VOLUME_MISSING: Failure = Failure::Api(ApiError::Busy { retry_after_ms: 1_000 });
+/// How long a read waits for its account's debt. The parts of one call that reads every cell wait for each other.
+const DEBT_WAIT_MAX: Duration = Duration::from_secs(5);
+const IN_DEBT: Failure = Failure::Api(ApiError::Busy { retry_after_ms: 1_000 });
 
 pub struct Queries {
     host: Arc<ExchangeHost>,
     archive_reads: Arc<Semaphore>,
+    debts: Option<Debts>,
+    projections: Projections,
 }
 
 impl Queries {
-    pub fn new(host: Arc<ExchangeHost>) -> Self {
-        Self { host, archive_reads: Arc::new(Semaphore::new(ARCHIVE_READS_MAX)) }
+    pub fn new(host: Arc<ExchangeHost>, limits: &Limits) -> Self {
+        let (archive_reads, debts) = (Arc::new(Semaphore::new(ARCHIVE_READS_MAX)), Debts::new(limits.account_work_ms));
+        Self { host, archive_reads, debts, projections: Projections::default() }
     }
 
-    /// Serves a linearizable read.
-    pub async fn serve(&self, replica: &CellReplica, request: &Request) -> Result<(Response, Details), Failure> {
+    /// Serves a linearizable read, once the caller has paid for its earlier ones.
+    pub async fn serve(&self, replica: &CellReplica, call: &Call) -> Result<(Response, Details), Failure> {
+        let request = &call.request;
         replica.read_barrier().await?;
+        let read = pin!(self.read(replica, request));
+        let (Some(debts), Principal::Account(account)) = (&self.debts, call.principal) else { return read.await };
+        // After the barrier, which releases many reads at once.
+        timer::timeout(DEBT_WAIT_MAX, debts.until_repaid(account)).await.map_err(|_| IN_DEBT)?;
+        metered(&*replica.clock, read, |work| debts.charge(account, work)).await
+    }
+
+    async fn read(&self, replica: &CellReplica, request: &Request) -> Result<(Response, Details), Failure> {
         let response = self.read_with_archive(replica, request).await?;
         let details = match (request, &response) {
             (Request::PageOrders { .. }, Response::Orders(orders)) => self.order_facts(replica, orders).await?,
@@ -99,6 +118,10 @@ impl Queries {
                 Ok(Response::CashOutQuote(replica.read(|cell| cell.cash_out_quote(now, account, market, share_bp))?))
             }
             Request::Sportsbook(ref request) => self.sportsbook(replica, request).await.map(Response::from),
+            Request::StartingPrices { market } => {
+                let prices = replica.read(|cell| cell.market(market).map(|market| self.projections.of(market)));
+                Ok(Response::StartingPrices(prices.ok_or(Refusal::UnknownMarket)?))
+            }
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
     }
@@ -160,7 +183,6 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::Position { account, market } => Response::Position(known(market)?.position(account)),
         Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),
         Request::GetDelayRules { market } => Response::DelayRules(known(market)?.delay_rules()),
-        Request::StartingPrices { market } => Response::StartingPrices(known(market)?.starting_prices()),
         _ => return Err(Failure::UNAVAILABLE),
     })
 }

@@ -139,7 +139,7 @@ impl Router {
         deadline: Instant,
     ) -> Result<PeerResponse, Failure> {
         match self.host.request(node, |frame| encode_traced(request, parent, frame), deadline).await {
-            Ok(body) => match decode(&body) {
+            Ok(body) => match decode(&body).map(PeerResponse::split_delay).map(super::bet_delay::pass_on) {
                 Some(PeerResponse::Failed(failure)) => Err(failure),
                 response => response.ok_or(Failure::UNAVAILABLE),
             },

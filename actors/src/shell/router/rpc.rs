@@ -92,6 +92,19 @@ pub enum PeerResponse {
     KeyUsage(KeyUsage),
     Admin(AdminOutcome),
     Log(Vec<u8>),
+    /// From format 12 on: the response to a call that spent these milliseconds in a bet delay.
+    Delayed(u64, Box<Self>),
+}
+
+impl PeerResponse {
+    pub fn after_delay((response, ms): (Self, u64)) -> Self {
+        if ms == 0 { response } else { Self::Delayed(ms, Box::new(response)) }
+    }
+
+    /// Undoes [`Self::after_delay`].
+    pub fn split_delay(self) -> (Self, u64) {
+        if let Self::Delayed(ms, response) = self { (*response, ms) } else { (self, 0) }
+    }
 }
 
 /// The [`BookCommand`](crate::domain::sportsbook::BookCommand) that a gateway sends for a ticket.

@@ -41,7 +41,7 @@ impl Stats {
         Begun((request.spec().kind == Kind::Bet).then(|| self.router.world.clock.monotonic_ns()))
     }
 
-    pub fn finish(&self, Begun(bet): Begun, outcome: Result<&Response, &ApiError>) {
+    pub fn finish(&self, Begun(bet): Begun, bet_delay_ms: u64, outcome: Result<&Response, &ApiError>) {
         let (now, mut seconds) = (self.router.now_ms() / 1_000, self.seconds());
         if !seconds.contains_key(&now) {
             seconds.retain(|second, _| second.abs_diff(now) <= SECONDS_MAX);
@@ -50,7 +50,8 @@ impl Stats {
         counts.calls += 1;
         counts.errors += u64::from(outcome.is_err_and(is_failure));
         let Some(begun_ns) = bet else { return };
-        counts.latency.record(self.router.world.clock.monotonic_ns().saturating_sub(begun_ns) / 1_000);
+        let took_us = self.router.world.clock.monotonic_ns().saturating_sub(begun_ns) / 1_000;
+        counts.latency.record(took_us.saturating_sub(bet_delay_ms * 1_000));
         let mut count = |accepted: Option<&OrderView>| match accepted {
             Some(order) => {
                 counts.bets += 1;

@@ -137,3 +137,35 @@ fn only_a_market_where_the_house_cannot_lose_may_cross_match() {
         );
     }
 }
+
+#[test]
+fn a_fill_or_kill_is_funded_before_its_offers_are_looked_at() {
+    for (format, needed, refusal) in
+        [(11, 0, Refusal::NotFilled), (format::BOUNDED_WORK, 2 * FUNDS, Refusal::InsufficientFunds)]
+    {
+        let mut table = Table::in_format(format, definition(2), options(None, true));
+        table.bet(2, limit(2, Back, 200, 1_000));
+        let unfillable = |table: &Table, size| {
+            let order = table.rig.order(table.id, 1, Back, 200, size);
+            Instruction::Place(stakehold_actors::domain::types::OrderRequest { fill_or_kill: true, ..order })
+        };
+        let (large, small) = (unfillable(&table, 2 * FUNDS), unfillable(&table, 2_000));
+        assert_eq!(table.rig.cell().needed(&large), Needed::Funds(Minor(needed)));
+        assert_eq!((table.decide(&large), table.decide(&small)), (Err(refusal), Err(Refusal::NotFilled)));
+        assert_eq!(table.gain(large.account().0), 0);
+    }
+}
+
+#[test]
+fn a_batch_is_cross_matched_until_its_plans_have_seen_enough_orders() {
+    // Each plan sees 256 orders on each of four runners.
+    for (format, expected) in [(11, 40), (format::BOUNDED_WORK, 32)] {
+        let mut table = Table::in_format(format, definition(5), options(None, true));
+        for runner in (2..=5).flat_map(|runner| [runner; 2]) {
+            table.place(2, &vec![limit(runner, Back, 500, 1_000); 150]).unwrap();
+        }
+        let placed = table.place(1, &vec![fill_or_kill(limit(1, Back, 500, 100)); 40]).unwrap();
+        assert_eq!(placed.iter().take_while(|order| order.matched == Minor(100)).count(), expected);
+        assert!(placed[expected..].iter().all(|order| order.cancelled == Minor(100)));
+    }
+}

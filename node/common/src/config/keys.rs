@@ -133,6 +133,18 @@ pub const KEYS: &[Key] = &[
     count("limits.in_flight_per_connection", "1024", "Maximum in-flight requests per connection"),
     count("limits.account_rate", "2000", "Sustained requests and orders per second per account; more get 429"),
     count("limits.account_burst", "4000", "Burst of requests and orders per account; more get 429"),
+    key(
+        "limits.account_work_ms",
+        Kind::Integer { min: 0, max: 1_000 },
+        "0",
+        "Milliseconds of processor time per second for the dear requests of one account or address; 0 is no limit",
+    ),
+    key(
+        "limits.resting_orders",
+        Kind::Integer { min: 0, max: 1_000_000_000 },
+        "0",
+        "Resting orders in one market from which an account can place no more; 0 is no limit",
+    ),
     count("limits.account_feeds", "4096", "Maximum open feeds per account; more get 429"),
     bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; must be equal on all nodes"),
     bytes("mesh.raft_queue_bytes", "67108864", "Replication traffic queued per peer"),

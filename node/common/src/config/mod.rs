@@ -133,6 +133,10 @@ pub struct Limits {
     pub account_rate: u32,
     pub account_burst: u32,
     pub account_feeds: usize,
+    #[serde(default)]
+    pub account_work_ms: u32,
+    #[serde(default)]
+    pub resting_orders: usize,
 }
 
 /// Raft timers, in milliseconds.

@@ -52,8 +52,8 @@ function figures(stats) {
   return [
     tiles([
       ["Bets a second", betRate(stats), `${plural(total.bets, "bet")} in the period`],
-      ["Latency, p50", latency(total.p50_us), "Includes bet delays"],
-      ["Latency, p99", latency(total.p99_us), "Includes bet delays"],
+      ["Latency, p50", latency(total.p50_us), "Without bet delays"],
+      ["Latency, p99", latency(total.p99_us), "Without bet delays"],
       ["Matched", money(total.matched), "Backers' stakes"],
       ["Refusals", count(total.refusals), `Also ${plural(total.errors, "failed call")}`],
     ]),

@@ -3,7 +3,7 @@
 //! Every future and stream of the exchange [hops](hop) to the working thread, because it may spawn tasks and rely on
 //! their order.
 
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc};
 
 use futures::{FutureExt, StreamExt, TryFutureExt, TryStreamExt, future::BoxFuture, stream};
 use stakehold_actors::{
@@ -18,7 +18,7 @@ use stakehold_actors::{
         sportsbook::HouseTotals,
         types::MarketId,
     },
-    shell::{Exchange, FeedEvent},
+    shell::{Exchange, FeedEvent, bet_delay},
 };
 use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topology::Topology};
 
@@ -40,7 +40,8 @@ impl Backend for Gateway {
 
     fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         let exchange = self.0.clone();
-        hop::call(async move { exchange.call_counted(call).await })
+        let call = hop::call(async move { bet_delay::observe(pin!(exchange.call_counted(call))).await });
+        call.map(bet_delay::pass_on).boxed()
     }
 
     fn call_because(&self, call: Call, reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {

@@ -202,6 +202,8 @@ impl Node {
             payments: providers.as_ref().map(|providers| providers.terms),
             staff_payouts: payments::staff_terms(&config),
             approve_unplayed: config.payments.approve_unplayed,
+            account_work_ms: config.limits.account_work_ms,
+            resting_orders: config.limits.resting_orders,
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
@@ -243,6 +245,7 @@ impl Node {
         tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
         api.use_access(config.access.clone());
+        api.limit_work(config.limits.account_work_ms);
         let currency =
             ClusterCurrency { currency: config.exchange_api.currency.clone(), decimals: config.currency_decimals };
         api.currency.get_or_init(|| currency.clone());

@@ -425,6 +425,8 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
         ("payments.approve_unplayed", "true".into()),
         ("default_firm_delay", "true".into()),
         ("refuse_common_passwords", "true".into()),
+        ("limits.account_work_ms", "50".into()),
+        ("limits.resting_orders", "10000".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

@@ -2,7 +2,8 @@
 //! next counterparty by a linear scan.
 
 use stakehold_actors::domain::{
-    command::Replacement,
+    command::{Action, Instruction, Replacement},
+    format::BOUNDED_WORK,
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 use stakehold_raft::machine::Stamp;
@@ -185,6 +186,18 @@ impl Market {
         self.check_offers(order, format)?;
         let more = (order.runner, order.side, order.size.0, order.price, order.persistence);
         Ok(self.exposure_with(order.account, &[more], None))
+    }
+
+    /// What a valid fill-or-kill order lacks beyond `money`, where cross-matching asks for that before it looks for offers.
+    pub fn lacks_first(&self, instruction: &Instruction, money: i64, format: u16) -> Option<i64> {
+        let Action::Place(order) = instruction.action() else { return None };
+        if !order.fill_or_kill || !self.catalogue.flags.cross_matching || format < BOUNDED_WORK {
+            return None;
+        }
+        self.takes_orders().and_then(|()| self.check_terms(order)).ok()?;
+        let more = (order.runner, order.side, order.size.0, order.price, order.persistence);
+        let after = self.exposure_with(order.account, &[more], None).max(self.entrance(order.account));
+        Some(after - self.margin(order.account) - money).filter(|short| *short > 0)
     }
 
     /// The place of the order that is replaced, its successor, and what the account must have put up then.

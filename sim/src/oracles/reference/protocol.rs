@@ -149,6 +149,9 @@ impl Cell {
         if self.unmet_terms(market, instruction).or(market.broken_delay_rule(instruction)).is_some() {
             return Needed::Funds(Minor::ZERO);
         }
+        if let Some(short) = market.lacks_first(instruction, 0, self.format) {
+            return Needed::Funds(Minor(short));
+        }
         let after = match instruction.action() {
             Action::Place(order) => market.after_placing(order, self.format),
             Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(.., after)| after),
@@ -297,6 +300,9 @@ impl Cell {
         };
         if let Some(refusal) = refusal {
             return Err(No::Refused(refusal));
+        }
+        if let Some(short) = market.lacks_first(instruction, money, self.format) {
+            return Err(No::Short(short));
         }
         let with = self.with(market, account, money);
         if market.is_firm() {

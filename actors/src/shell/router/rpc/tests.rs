@@ -170,6 +170,7 @@ fn response_encoding_is_stable() {
             "key usage": PeerResponse::KeyUsage(_) => PeerResponse::KeyUsage(key_usage()),
             "admin": PeerResponse::Admin(_) => PeerResponse::Admin(AdminOutcome::Done),
             "log": PeerResponse::Log(_) => PeerResponse::Log(vec![4]),
+            "delayed": PeerResponse::Delayed(..) => PeerResponse::after_delay((PeerResponse::Funding, 5_000)),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

@@ -31,7 +31,7 @@ pub struct Activity {
     pub refusals: u64,
     /// The stake matched.
     pub matched: u64,
-    /// Median bet latency in microseconds, including any bet delay; `null` without bets.
+    /// Median bet latency in microseconds, without any bet delay; `null` without bets.
     pub p50_us: Option<u64>,
     pub p99_us: Option<u64>,
 }

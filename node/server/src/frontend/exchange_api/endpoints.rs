@@ -1,6 +1,6 @@
 //! Turns an HTTP request into its response: path, session, body, operations, compression.
 
-use std::sync::Arc;
+use std::{net::IpAddr, pin::pin, sync::Arc};
 
 use bytes::Bytes;
 use hyper::{
@@ -23,15 +23,20 @@ use super::{
     state::State,
 };
 use crate::{
-    frontend::http::{body::Body, reply::Reply, upload::discard},
+    frontend::{
+        http::{body::Body, reply::Reply, upload::discard},
+        service::upload::{Purpose, Sender},
+    },
     protocol::json,
     sys::threads::hop,
 };
 
-/// Requests that were not admitted share one part of the memory budgets. No account can have this number.
+/// Requests that were not admitted share one part of the budget for responses. No account can have this number.
 const REJECTED: Principal = Principal::Account(AccountId(u64::MAX - 2));
 /// The largest body of such a request that is parsed for its id.
 const REJECTED_BYTES_MAX: usize = 64 << 10;
+/// The same, while its sender owes processor time.
+const IN_DEBT_BYTES_MAX: usize = 2 << 10;
 const JSON: &str = "application/json";
 
 pub(super) async fn answer(
@@ -42,14 +47,17 @@ pub(super) async fn answer(
 ) -> Response<Body> {
     let (head, mut body) = request.into_parts();
     let path = head.uri.path().trim_matches('/');
+    let address = state.api.client_address(peer.address, &head.headers);
     if let Some(action) = Action::ALL.into_iter().find(|action| action.route().eq_ignore_ascii_case(path)) {
         // Boxed, so that it does not enlarge the future of every bet.
-        return finish(Reply::json(200, &Box::pin(action.answer(&state.api, &peer, &head, body)).await));
+        let mut answer = Box::pin(action.answer(&state.api, &peer, &head, body));
+        return finish(Reply::json(200, &state.api.metered(Some(address), answer.as_mut()).await));
     }
     let id = state.api.new_id();
     let response = match Endpoint::find(path) {
         Ok(endpoint) => {
-            let served = endpoint.serve(&state, &head, &mut body, id, &end).await;
+            let serve = pin!(endpoint.serve(&state, &head, address, &mut body, id, &end));
+            let served = state.api.metered(Some(address), serve).await;
             served.unwrap_or_else(|fault| finish(endpoint.refuse(&fault, id)))
         }
         Err(fault) => {
@@ -94,6 +102,7 @@ impl Endpoint {
         self,
         state: &State,
         head: &Parts,
+        address: IpAddr,
         body: &mut Incoming,
         id: u64,
         end: &CancellationToken,
@@ -103,15 +112,17 @@ impl Endpoint {
         let mut call = Call::admit(state, Credentials::of(&head.headers), id).await;
         let who = call.as_ref().map_or(REJECTED, |call| Principal::Account(call.account));
         // Even a rejected call is read, because its response must repeat its id.
-        let upload = api.uploads.read(who, body).await?;
-        let plain = match &call {
-            Ok(_) => gzip::decompress(&upload.bytes, api.limits.body_bytes_max)?,
-            Err(fault) if upload.bytes.len() > REJECTED_BYTES_MAX => return Err(fault.clone()),
-            Err(fault) => gzip::decompress(&upload.bytes, REJECTED_BYTES_MAX).map_err(|_| fault.clone())?,
+        let (sender, bytes_max) = match &call {
+            Ok(_) => (Sender::Known(who), api.limits.body_bytes_max),
+            Err(_) if api.check_payer().is_err() => (Sender::Anonymous(Purpose::Rejected, address), IN_DEBT_BYTES_MAX),
+            Err(_) => (Sender::Anonymous(Purpose::Rejected, address), REJECTED_BYTES_MAX),
         };
+        let or_rejection = |fault: Fault| call.as_ref().err().cloned().unwrap_or(fault);
+        let upload = api.uploads.read(sender, body, bytes_max).await.map_err(|problem| or_rejection(problem.into()))?;
+        let plain = gzip::decompress(&upload.bytes, bytes_max).map_err(or_rejection)?;
         let expanded = plain.len().checked_sub(upload.bytes.len()).filter(|bytes| *bytes > 0);
         let busy = || Fault::new(Code::ServiceBusy, "Too many request bodies are in memory; try again shortly.");
-        let _expanded = expanded.map(|bytes| api.uploads.reserve(who, bytes).ok_or_else(busy)).transpose()?;
+        let _expanded = expanded.map(|bytes| api.uploads.reserve(sender, bytes).ok_or_else(busy)).transpose()?;
         let text = str::from_utf8(&plain).map_err(|_| Fault::new(Code::NotJson, "The body is not UTF-8 text."))?;
         let text = text.trim_start_matches('\u{feff}').trim();
         let bytes = match self {

@@ -2,10 +2,8 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use http_body_util::Limited;
 use hyper::{Method, body::Incoming, http::request::Parts};
 use serde_json::{Value, json};
-use stakehold_actors::{api::Principal, domain::types::AccountId};
 
 use super::call::Credentials;
 use crate::frontend::{
@@ -13,12 +11,11 @@ use crate::frontend::{
     service::{
         Api,
         login::{Attempt, Code, LoginError, Step},
+        upload::{Purpose, Sender},
     },
 };
 
 const FORM_BYTES_MAX: usize = 4 << 10;
-/// Login forms share one part of the upload budget. No account can have this number.
-const FORMS: Principal = Principal::Account(AccountId(u64::MAX - 1));
 const BAD_INPUT: &str = "INPUT_VALIDATION_ERROR";
 const INTERNAL_ERROR: &str = "INTERNAL_ERROR";
 
@@ -78,15 +75,16 @@ impl Action {
     }
 }
 
-async fn log_in(api: &Api, address: IpAddr, certificate: Option<&[u8]>, head: &Parts, body: Incoming) -> Outcome {
-    let upload = api.uploads.read(FORMS, &mut Limited::new(body, FORM_BYTES_MAX)).await.map_err(|_| BAD_INPUT)?;
+async fn log_in(api: &Api, address: IpAddr, certificate: Option<&[u8]>, head: &Parts, mut body: Incoming) -> Outcome {
+    let address = api.client_address(address, &head.headers);
+    let upload = api.uploads.read(Sender::Anonymous(Purpose::Login, address), &mut body, FORM_BYTES_MAX).await;
+    let upload = upload.map_err(|_| BAD_INPUT)?;
     let form = str::from_utf8(&upload.bytes).ok().filter(|_| head.method == Method::POST).ok_or(BAD_INPUT)?;
     // Some clients post the form in the query.
     let pairs =
         || form.trim_end_matches(['\r', '\n']).split('&').chain(head.uri.query().unwrap_or_default().split('&'));
     let field = |prefix| pairs().find_map(|pair| pair.strip_prefix(prefix)).and_then(unescape).ok_or(BAD_INPUT);
     let (user, password) = (field("username=")?, field("password=")?);
-    let address = api.client_address(address, &head.headers);
     let attempt =
         Attempt { user: &user, password: &password, code: Code::Appended, certificate, address, idles: false };
     match api.log_in(attempt).await {

@@ -3,6 +3,7 @@
 
 use std::{
     net::{IpAddr, Ipv4Addr},
+    pin::pin,
     sync::Arc,
     time::Duration,
 };
@@ -20,6 +21,7 @@ use stakehold_actors::{
         login::Holder,
         types::{AccountId, Reference},
     },
+    shell::bet_delay,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -40,19 +42,19 @@ use super::{
     upload::{RequestBody, Upload, discard},
 };
 use crate::{
-    frontend::service::{Api, RequestContext, login::tokens},
+    frontend::service::{
+        Api, RequestContext,
+        login::tokens,
+        upload::{Purpose, Sender},
+    },
     protocol::{
         json::{self, acts::REASON},
-        payments::signature,
         problem::{NEEDS_FACTOR, Problem},
     },
 };
 
 /// Stands in for the caller of a public route. No account can have this number.
 const ANONYMOUS: Principal = Principal::Account(AccountId(u64::MAX));
-
-/// The largest body of a login.
-const PUBLIC_BODY_BYTES_MAX: usize = 16 << 10;
 
 impl Api {
     /// Serves one HTTP request. Cancels `end`, which closes the connection, if the client stops reading the response.
@@ -74,9 +76,16 @@ impl Api {
         let found = routes::find(&head.method, head.uri.path());
         let mut at = if let Found::Route(at, _) = &found { Some(*at) } else { None };
         let cors = Cors::of(self, &head);
+        let mut delay_ms = 0;
         let result = match found {
             _ if cors.is_preflight() => cors.preflight().map(|reply| (ANONYMOUS, reply)),
-            Found::Route(at, path) => self.routed(at, path, &head, peer, &mut body, &identity).await,
+            Found::Route(at, path) => {
+                let address = self.client_address(peer, &head.headers);
+                let routed = pin!(self.routed(at, path, &head, address, &mut body, &identity));
+                let result;
+                (result, delay_ms) = bet_delay::observe(pin!(self.metered(Some(address), routed))).await;
+                result
+            }
             Found::OtherMethods(methods) => Err(wrong_method(&head.method, &methods)),
             Found::NotANumber(name, text) => {
                 Err(Problem::invalid(format!("The {name} in the path is a whole number, not `{text}`.")))
@@ -111,7 +120,7 @@ impl Api {
             response.headers_mut().insert(header::ALT_SVC, alt_svc.clone());
         }
         let took = Duration::from_nanos(self.clock.monotonic_ns().saturating_sub(started));
-        self.metrics.answered(at, response.status().as_u16(), took);
+        self.metrics.answered(at, response.status().as_u16(), took.saturating_sub(Duration::from_millis(delay_ms)));
         if head.method == Method::HEAD { without_body(response) } else { response }
     }
 
@@ -131,14 +140,18 @@ impl Api {
         at: usize,
         path: Vec<(&'static str, u64)>,
         head: &Parts,
-        peer: IpAddr,
+        address: IpAddr,
         body: &mut impl RequestBody,
         identity: &Identity,
     ) -> Result<(Principal, Reply), Problem> {
         let (route, headers, query) = (&ROUTES[at], &head.headers, head.uri.query());
-        let address = self.client_address(peer, headers);
         let mut context = match route.access {
-            Access::Public => None,
+            // A proxy's probes can share its clients' address.
+            Access::Public if matches!(route.act, Act::Special(Special::Live | Special::Ready)) => None,
+            Access::Public => {
+                let paid = if route.method == Method::GET { self.bill_as_read() } else { self.check_payer() };
+                paid.map(|()| None).map_err(Problem::too_often)?
+            }
             Access::Token | Access::Operator => Some(match ticket(route, headers, query)? {
                 Some(ticket) => RequestContext::redeem(self, &ticket, address, identity.id).await?,
                 None => RequestContext::authenticate(self, bearer(headers)?, address, identity.id).await?,
@@ -153,12 +166,16 @@ impl Api {
                 // The full cost depends on the body, which only an admitted client may make the node read.
                 context.prepay(1)?;
                 context.admit()?;
-                (context.principal(), self.uploads.read(context.payer(), body).await?)
+                if route.method == Method::GET {
+                    context.begin_read()?;
+                }
+                let sender = Sender::Known(context.payer());
+                (context.principal(), self.uploads.read(sender, body, route.body_bytes_max()).await?)
             }
             None if route.body.is_some() => {
                 let is_webhook = matches!(route.act, Act::Special(Special::Payments(PaymentRoute::Webhook(_))));
-                let bytes_max = if is_webhook { signature::BODY_BYTES_MAX } else { PUBLIC_BODY_BYTES_MAX };
-                (ANONYMOUS, self.uploads.read_at_most(ANONYMOUS, body, bytes_max).await?)
+                let sender = Sender::Anonymous(if is_webhook { Purpose::Webhook } else { Purpose::Login }, address);
+                (ANONYMOUS, self.uploads.read(sender, body, route.body_bytes_max()).await?)
             }
             None => (ANONYMOUS, Upload::default()),
         };

@@ -58,9 +58,23 @@ pub(super) async fn serve(
     Ok(Reply::json(200, &describe(step.map_err(CallError::from)?)))
 }
 
+/// A real credential has about twenty. Each can take a hundred times its bytes in memory while the request waits.
+const PASSKEY_VALUES_MAX: usize = 64;
+
+fn count_values(value: &Value) -> usize {
+    1 + match value {
+        Value::Array(items) => items.iter().map(count_values).sum(),
+        Value::Object(members) => members.values().map(count_values).sum(),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => 0,
+    }
+}
+
 pub(super) fn second_factor(code: Option<String>, passkey: Option<Value>) -> Result<SecondFactor, Problem> {
     match (code, passkey) {
         (Some(code), None) => Ok(SecondFactor::Code(code)),
+        (None, Some(response)) if count_values(&response) > PASSKEY_VALUES_MAX => Err(Problem::invalid(format!(
+            "`passkey` has more than {PASSKEY_VALUES_MAX} values; send the credential's JSON form, with base64url text."
+        ))),
         (None, Some(response)) => Ok(SecondFactor::Passkey(response)),
         _ => Err(Problem::invalid("Give either `code` or `passkey`.")),
     }

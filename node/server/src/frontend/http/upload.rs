@@ -6,13 +6,9 @@ use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::{StatusCode, body::Body};
 use smallvec::SmallVec;
-use stakehold_actors::api::Principal;
 
 use crate::{
-    frontend::service::{
-        limits::{Permit, Share},
-        upload::Uploads,
-    },
+    frontend::service::upload::{Reservation, Sender, Uploads},
     protocol::problem::Problem,
 };
 
@@ -29,37 +25,28 @@ impl<B: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static> RequestBody fo
 pub(in crate::frontend) struct Upload<'a> {
     /// The body of a single bet fits inline.
     pub bytes: SmallVec<[u8; 192]>,
-    reservation: Option<(Permit<'a>, Option<Share>)>,
+    reservation: Option<Reservation<'a>>,
 }
 
 impl Uploads {
-    /// Reads a whole body.
+    /// Reads a whole body of at most `bytes_max`, or the node's limit if that is lower.
     ///
     /// # Errors
     /// The body is too large, too slow or truncated, or the memory budget is exhausted.
     pub(in crate::frontend) async fn read(
         &self,
-        who: Principal,
-        body: &mut impl RequestBody,
-    ) -> Result<Upload<'_>, Problem> {
-        self.read_at_most(who, body, self.bytes_max).await
-    }
-
-    /// As [`Self::read`], with a lower limit.
-    pub(super) async fn read_at_most(
-        &self,
-        who: Principal,
+        sender: Sender,
         body: &mut impl RequestBody,
         bytes_max: usize,
     ) -> Result<Upload<'_>, Problem> {
-        let size = body.size_hint();
+        let (size, bytes_max) = (body.size_hint(), bytes_max.min(self.bytes_max));
         if size.exact() == Some(0) {
             return Ok(Upload::default());
         }
         if size.lower() > bytes_max as u64 {
             return Err(too_large(bytes_max));
         }
-        tokio::time::timeout(self.time, self.gather(who, body, bytes_max)).await.unwrap_or_else(|_| {
+        tokio::time::timeout(self.time, self.gather(sender, body, bytes_max)).await.unwrap_or_else(|_| {
             let message = "The body did not arrive in time; send the request again.";
             Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "BODY_TOO_SLOW", message))
         })
@@ -68,7 +55,7 @@ impl Uploads {
     /// Reserves memory as bytes arrive, so a client cannot exhaust the budget with `Content-Length` alone.
     async fn gather(
         &self,
-        who: Principal,
+        sender: Sender,
         body: &mut impl RequestBody,
         bytes_max: usize,
     ) -> Result<Upload<'_>, Problem> {
@@ -81,7 +68,7 @@ impl Uploads {
                 return Err(too_large(bytes_max));
             }
             drop(upload.reservation.take());
-            upload.reservation = Some(self.reserve(who, size).ok_or_else(|| Problem::busy(100))?);
+            upload.reservation = Some(self.reserve(sender, size).ok_or_else(|| Problem::busy(100))?);
             // Copy, because even a one-byte slice would pin its whole read buffer.
             upload.bytes.extend_from_slice(&part);
         }

@@ -336,7 +336,13 @@ impl<'a> Session<'a> {
 
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
     let may_be_old = !detailed && legacy::is_in_first_release(&request);
-    let mut outcome = context.call(request).await.map_err(wire_error);
+    let checked_call = async {
+        if request.is_read() {
+            context.begin_read()?;
+        }
+        context.call(request).await
+    };
+    let mut outcome = api.metered(None, std::pin::pin!(checked_call)).await.map_err(wire_error);
     legacy::use_released_refusals(outcome.as_mut().map(|(response, _)| response));
     if may_be_old {
         let plain = stakehold_actors::api::for_first_release(outcome.map(|(response, _)| response));

@@ -43,6 +43,7 @@ use super::{
     request_id::Ids,
     unread::Unread,
     upload::Uploads,
+    work::Budgets,
 };
 use crate::{
     config::{access::Access, origins::Origins},
@@ -83,6 +84,8 @@ pub struct Api {
     pub unread: Unread,
     buckets: Buckets,
     pub(super) efforts: Efforts,
+    /// Set by [`Api::limit_work`].
+    pub(super) work: OnceLock<Budgets>,
     pub(super) logins: Logins,
     /// Set by [`Api::use_access`].
     access: OnceLock<Access>,
@@ -151,6 +154,7 @@ impl Api {
             unread: Unread::new(limits.unread_bytes_max),
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
+            work: OnceLock::new(),
             logins: Logins::default(),
             access: OnceLock::new(),
             addresses: Arc::default(),

@@ -8,6 +8,7 @@ use std::{
 
 use hyper::HeaderMap;
 use ipnet::IpNet;
+use stakehold_actors::domain::types::AccountId;
 
 use super::Api;
 
@@ -17,6 +18,14 @@ pub(super) fn key(address: IpAddr) -> IpAddr {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address @ IpAddr::V4(_) => address,
     }
+}
+
+/// The number under which an address has an account's limits. No account can have it.
+pub(super) fn stand_in(address: IpAddr) -> AccountId {
+    AccountId(match key(address) {
+        IpAddr::V4(address) => 1 << 61 | u64::from(address.to_bits()),
+        IpAddr::V6(address) => 1 << 63 | (address.to_bits() >> 64) as u64,
+    })
 }
 
 fn is_in(networks: &[IpNet], address: IpAddr) -> bool {

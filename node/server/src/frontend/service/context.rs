@@ -68,7 +68,7 @@ pub(crate) enum CallError {
     LoginDenied,
     #[error("This address has failed to authenticate too often; wait a minute.")]
     TooManyFailures,
-    /// The account is over its rate limit, or in debt for [effort](super::effort).
+    /// The account is over its rate limit, or in debt for [effort](super::effort) or [work](super::work).
     #[error("This account sends more requests than it may; try again in {retry_after_ms} ms.")]
     RateLimited { retry_after_ms: u64 },
     #[error("This account has {limit} feeds open here; close one first.")]
@@ -343,11 +343,17 @@ impl<'a> RequestContext<'a> {
 
     /// Charges the first `cost` requests of the next operation's cost now.
     pub fn prepay(&mut self, cost: u32) -> Result<(), CallError> {
+        self.api.bill(self.payer()).map_err(rate_limited)?;
         // A batch larger than the burst takes the whole bucket; it could never pass otherwise.
         let due = cost.min(self.api.limits.account_burst.max(1)).saturating_sub(self.prepaid);
         self.api.pay(self.payer(), due).map_err(rate_limited)?;
         self.prepaid += due;
         Ok(())
+    }
+
+    /// Declares that the request only reads, so that debt for its [work](super::work) blocks only reads.
+    pub fn begin_read(&self) -> Result<(), CallError> {
+        self.api.bill(self.payer()).and_then(|()| self.api.bill_as_read()).map_err(rate_limited)
     }
 
     /// Charges the rest of an operation's cost, and uses up the prepayment.

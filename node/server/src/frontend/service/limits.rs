@@ -208,8 +208,12 @@ impl Buckets {
 
     /// Charges `cost` requests for completed work, even if that leaves the account in debt.
     pub fn owe(&self, account: AccountId, cost: u32, now_ms: u64) {
+        self.owe_thousandths(account, i64::from(cost) * 1000, now_ms);
+    }
+
+    pub(super) fn owe_thousandths(&self, account: AccountId, cost: i64, now_ms: u64) {
         // Cannot fail: no level is below `i64::MIN`.
-        let _ = self.take_from(i64::MIN, account, i64::from(cost) * 1000, now_ms);
+        let _ = self.take_from(i64::MIN, account, cost, now_ms);
     }
 
     /// Takes `cost` if the bucket holds at least `least`. Both are in thousandths of a request.

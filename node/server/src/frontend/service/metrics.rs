@@ -70,6 +70,7 @@ struct Counts {
     latencies: Vec<Latencies>,
     connections: AtomicI64,
     turned_away: AtomicU64,
+    work_refusals: AtomicU64,
     /// QUIC calls: `[failed, succeeded]`.
     native: [AtomicU64; 2],
     in_flight: AtomicU64,
@@ -115,6 +116,7 @@ impl Metrics {
             routes,
             connections: AtomicI64::new(0),
             turned_away: AtomicU64::new(0),
+            work_refusals: AtomicU64::new(0),
             native: Default::default(),
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
@@ -191,6 +193,10 @@ impl Metrics {
 
     pub fn turned_away(&self) {
         self.counts.turned_away.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn refused_for_work(&self) {
+        self.counts.work_refusals.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Sets the earliest expiry of the node's certificates, in milliseconds since the Unix epoch.
@@ -284,6 +290,8 @@ impl Collector for Counts {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut to = Encoder(encoder);
         self.front(&mut to)?;
+        let work_refusals = self.work_refusals.load(Ordering::Relaxed);
+        to.counter("work_refusals", "Requests refused because their sender owes processor time", work_refusals)?;
         self.logins.encode(&mut to)?;
         self.cash_outs.encode(&mut to)?;
         self.streams.encode(&mut to)?;

@@ -10,6 +10,7 @@
 //! - [`clients`]: clients' addresses behind proxies, and their connections.
 //! - [`limits`]: rate and concurrency limits.
 //! - [`effort`]: charges for calls whose cost is known only afterwards.
+//! - [`work`]: charges for processor time.
 //! - [`request_id`]: generates request ids.
 //! - [`upload`]: the memory budget for request bodies.
 //! - [`unread`]: the memory budget for responses that clients have not read.
@@ -54,6 +55,7 @@ pub mod request_id;
 mod ticket;
 pub mod unread;
 pub(super) mod upload;
+mod work;
 mod worst_case;
 
 pub use stakehold_common::auth;

@@ -66,6 +66,9 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
     let settings = [
         ("default_non_runners", config.default_non_runners.name().to_owned()),
         ("default_firm_delay", config.default_firm_delay.to_string()),
+        ("refuse_common_passwords", config.access.refuse_common_passwords.to_string()),
+        ("limits.account_work_ms", config.limits.account_work_ms.to_string()),
+        ("limits.resting_orders", config.limits.resting_orders.to_string()),
         ("currency", config.exchange_api.currency.to_string()),
         ("currency_decimals", config.currency_decimals.to_string()),
         ("final_after_days", (config.final_after_ms.unwrap_or(0) / 86_400_000).to_string()),

@@ -27,10 +27,11 @@ mod statement;
 #[cfg(test)]
 mod tests;
 
-use std::time::Duration;
+use std::{pin::pin, time::Duration};
 
 use futures::future::BoxFuture;
 use serde_json::value::{RawValue, to_raw_value};
+use stakehold_actors::shell::bet_delay;
 
 use super::{
     call::{Admission, Call},
@@ -104,23 +105,35 @@ impl Operation {
     pub async fn run(&self, api: &Api, call: &mut Admission<'_>, params: &str) -> Outcome {
         let started = api.clock.monotonic_ns();
         let (is_missing, params) = if params.is_empty() { (true, "{}") } else { (false, params) };
+        let mut delay_ms = 0;
         let outcome = match call {
             Ok(_) if is_missing && self.name == "cancelOrders" => {
                 Err(Fault::new(Code::BadParameter, "The parameters are missing; send `{}` to cancel everything."))
             }
             // A client gets its first key from the two operations on keys.
-            Ok(call) if call.has_app_key || self.name.ends_with("AppKeys") => self.run_admitted(call, params).await,
+            Ok(call) if call.has_app_key || self.name.ends_with("AppKeys") => {
+                let outcome;
+                (outcome, delay_ms) = bet_delay::observe(pin!(self.run_admitted(call, params))).await;
+                outcome
+            }
             Ok(_) => Err(Fault::new(Code::NoAppKey, "Send the header X-Application.")),
             Err(fault) => Err(fault.clone()),
         };
         let status = outcome.as_ref().map_or_else(|fault| fault.status().as_u16(), |_| 200);
         let took = Duration::from_nanos(api.clock.monotonic_ns().saturating_sub(started));
-        api.metrics.answered(api.metrics.route(self.route), status, took);
+        api.metrics.answered(
+            api.metrics.route(self.route),
+            status,
+            took.saturating_sub(Duration::from_millis(delay_ms)),
+        );
         outcome
     }
 
     /// The result of a change of orders is always sent. Any other needs memory, even in a batch with such a change.
     async fn run_admitted(&self, call: &mut Call<'_>, params: &str) -> Outcome {
+        if ["list", "get", MENU].iter().any(|prefix| self.name.starts_with(prefix)) {
+            call.context.begin_read()?;
+        }
         let changes = call.held.updates.len();
         let result = (self.handler)(call, params).await?;
         if call.held.updates.len() == changes {

@@ -41,7 +41,7 @@ use super::{
     input::{Input, ME, STAFF_ME},
     openapi::Schemas,
 };
-use crate::protocol::{json::Empty, log::tree::TilePath, problem::Problem};
+use crate::protocol::{json::Empty, log::tree::TilePath, payments::signature, problem::Problem};
 
 /// Registers a type's schema and returns a reference to it.
 pub type Shape = fn(&mut Schemas) -> utoipa::openapi::Ref;
@@ -162,6 +162,20 @@ const fn call(
 }
 
 impl Route {
+    /// The largest body, unless the node's limit is lower.
+    pub(in crate::frontend) fn body_bytes_max(&self) -> usize {
+        let lists_orders = [orders::PLACE, orders::CANCEL, batches::PLACE, batches::REPLACE, batches::AMEND];
+        match self.act {
+            Act::Special(Special::Payments(PaymentRoute::Webhook(_))) => signature::BODY_BYTES_MAX,
+            // An attestation can carry a chain of certificates.
+            Act::Special(Special::Login(LoginRoute::ConfirmEnrolment)) => 64 << 10,
+            _ if lists_orders.iter().any(|route| route.name == self.name) => 256 << 10,
+            // Markets have up to a thousand runners. Staff who have shown only a password reach the login routes.
+            _ if self.access == Access::Operator && !matches!(self.act, Act::Special(Special::Login(_))) => usize::MAX,
+            _ => 16 << 10,
+        }
+    }
+
     const fn body<T: ToSchema>(mut self) -> Self {
         self.body = Some(shape::<T>);
         self

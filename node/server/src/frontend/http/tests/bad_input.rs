@@ -323,7 +323,7 @@ async fn a_client_that_trickles_is_cut_off() {
 async fn content_length_alone_reserves_no_memory() {
     let served = served_with(Limits { body_bytes_in_flight_max: 100, ..Limits::default() }).await;
     let endless = "transfer-encoding: chunked\r\n\r\n";
-    let long = "content-length: 1000000\r\n\r\n";
+    let long = "content-length: 100000\r\n\r\n";
     let health = format!("GET /livez HTTP/1.1\r\nhost: x\r\n{endless}");
     let bet = format!("POST {PLACE} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {ADA_TOKEN}\r\n{long}");
     let mut waiting = Vec::new();

@@ -14,18 +14,23 @@ use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 use super::{
     feeds::Follower,
     raw::{ask, read, request, send},
-    served, served_with,
+    sample_path, served, served_with,
 };
 use crate::frontend::{
     fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, account_view, new_account_token, order_view},
-    service::limits::Limits,
+    http::routes::{Access, ROUTES},
+    service::{
+        RequestContext,
+        limits::Limits,
+        upload::{Purpose, Sender},
+    },
 };
 
 #[tokio::test]
 async fn a_refusal_is_short_whatever_it_quotes() {
     let served = served().await;
     for key in ["a", "🐎", "\\u0001"] {
-        let body = format!(r#"{{"{}":1}}"#, key.repeat(100_000));
+        let body = format!(r#"{{"{}":1}}"#, key.repeat(2_500));
         let answer = ask(served.address, "POST", "/v1/heartbeat", ADA_TOKEN, &body).await;
         assert_eq!(answer.code(), "INVALID");
         assert!(answer.body.len() < 4_096 && answer.message().contains("`timeout_ms`"), "{}", answer.body.len());
@@ -127,4 +132,75 @@ async fn cancel_all_runs_even_if_its_cost_is_unknown() {
     served.fake.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
     assert_eq!(ask(served.address, "POST", "/v1/orders/cancel-all", ADA_TOKEN, "").await.status, 200);
     assert_eq!(served.fake.last().request, Request::CancelAll { account: ADA, market: None });
+}
+
+#[tokio::test]
+async fn a_customer_reaches_no_route_that_takes_a_large_body() {
+    let served = served().await;
+    for route in ROUTES.iter().filter(|route| route.access != Access::Operator && route.body.is_some()) {
+        let bytes_max = route.body_bytes_max();
+        assert!(bytes_max <= 256 << 10, "{}", route.name);
+        for (bytes, is_too_large) in [(bytes_max, false), (bytes_max + 1, true)] {
+            let body = " ".repeat(bytes);
+            let answer = ask(served.address, route.method.as_str(), &sample_path(route), ADA_TOKEN, &body).await;
+            assert_eq!(answer.status == 413, is_too_large, "{} {bytes}", route.name);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_wide_passkey_is_refused_before_the_request_waits() {
+    let served = served().await;
+    let body = format!(r#"{{"ticket":"t","passkey":[{}]}}"#, [r#"{"":0}"#; 32].join(","));
+    let answer = send(served.address, &request("POST", "/v1/login/factor", None, &body)).await;
+    assert!(answer.status == 400 && answer.message().contains("more than 64 values"), "{}", answer.message());
+}
+
+#[tokio::test]
+async fn anonymous_bodies_have_a_share_for_each_address_and_purpose() {
+    let served = served().await;
+    let reserve = |purpose, host: u8, bytes| {
+        served.api.uploads.reserve(Sender::Anonymous(purpose, [192, 0, 2, host].into()), bytes)
+    };
+    let mut held = vec![reserve(Purpose::Webhook, 0, 1 << 20).unwrap()];
+    assert!(reserve(Purpose::Webhook, 0, 1).is_none());
+    held.extend((1..16).map(|host| reserve(Purpose::Webhook, host, 1 << 20).unwrap()));
+    assert!(reserve(Purpose::Webhook, 16, 1).is_none() && reserve(Purpose::Login, 0, 1).is_some());
+}
+
+#[tokio::test]
+async fn debt_for_reads_blocks_only_that_accounts_reads() {
+    let served = served().await;
+    served.api.limit_work(50);
+    let (read, cancel) = (("GET", "/v1/markets/100000001"), ("DELETE", "/v1/markets/100000001/orders/1"));
+    let bob = new_account_token(&served.fake, AccountId(8));
+    let status = async |token: &str, (method, path)| ask(served.address, method, path, token, "").await.status;
+    let spend = async |token: &str, is_read| {
+        let dear = async {
+            let mut context = RequestContext::authenticate(&served.api, token, served.address.ip(), 0).await.unwrap();
+            if is_read { context.begin_read() } else { context.prepay(1) }.unwrap();
+            served.api.charge_work(Duration::from_millis(105));
+        };
+        served.api.metered(Some(served.address.ip()), std::pin::pin!(dear)).await;
+    };
+    spend(ADA_TOKEN, true).await;
+    assert_eq!([status(ADA_TOKEN, read).await, status(ADA_TOKEN, cancel).await], [429, 200]);
+    assert_eq!([status(&bob, read).await, status("", ("GET", "/metrics")).await], [200, 200]);
+    served.clock.passed_ms.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
+    assert_eq!(status(ADA_TOKEN, read).await, 200);
+    spend(ADA_TOKEN, false).await;
+    assert_eq!([status(ADA_TOKEN, read).await, status(ADA_TOKEN, cancel).await], [429, 429]);
+    spend(OPERATOR_TOKEN, false).await;
+    assert_eq!(status(OPERATOR_TOKEN, read).await, 200);
+}
+
+#[tokio::test]
+async fn an_address_in_debt_can_only_read_and_authenticate() {
+    let served = served().await;
+    served.api.limit_work(50);
+    let dear = async { served.api.charge_work(Duration::from_millis(105)) };
+    served.api.metered(Some(served.address.ip()), std::pin::pin!(dear)).await;
+    assert_eq!(send(served.address, &request("POST", "/v1/login", None, "{}")).await.status, 429);
+    assert_eq!(send(served.address, &request("GET", "/readyz", None, "")).await.status, 200);
+    assert_eq!(ask(served.address, "GET", "/v1/accounts/me", ADA_TOKEN, "").await.status, 200);
 }

@@ -33,6 +33,8 @@ const RENEWAL_WAIT: Duration = Duration::from_secs(1);
 const FRESH_MS: u64 = 5 * 60_000;
 /// The use of a session that can idle is committed at most this often.
 const TOUCH_MS: u64 = 5 * 60_000;
+/// What a look-up costs the cluster, mostly outside this request.
+const LOOK_UP_WORK: Duration = Duration::from_micros(500);
 const HOLDERS_MAX: usize = 65_536;
 
 #[derive(Default)]
@@ -199,7 +201,10 @@ impl Api {
 
     async fn check_uncached(&self, proof: &Proof, address: Option<IpAddr>) -> Result<Checked, LoginError> {
         let budgets = &self.logins.addresses;
-        if address.is_some_and(|address| !budgets.can_afford(address, self.monotonic_ms())) {
+        // Betfair's clients keep sending an expired session, so their budget is the larger one for work.
+        if address
+            .map_or_else(|| self.check_payer().is_err(), |address| !budgets.can_afford(address, self.monotonic_ms()))
+        {
             return Err(LoginError::TooManyAttempts);
         }
         let checked = match self.look_up(proof.holder).await {
@@ -209,8 +214,10 @@ impl Api {
             }
             Err(error) => return Err(error.into()),
         };
-        if let (Err(_), Some(address)) = (&checked, address) {
-            budgets.charge(address, self.monotonic_ms());
+        match (&checked, address) {
+            (Err(_), Some(address)) => drop(budgets.charge(address, self.monotonic_ms())),
+            (Err(_), None) => self.charge_work(LOOK_UP_WORK),
+            (Ok(_), _) => {}
         }
         checked
     }

@@ -1,0 +1,105 @@
+//! Keeps one account's orders from holding the working thread.
+//!
+//! Every replica matches an order while it applies an entry, and cannot pause there. The leader therefore estimates the
+//! work of cross-matching in advance and charges it to the account. Each order waits until the earlier ones are paid
+//! for, so an entry carries only a few dear orders of one account.
+
+use std::{sync::Arc, time::Duration};
+
+use super::{MostlyOne, in_flight::OrderResult};
+use crate::{
+    api::ApiError,
+    domain::{
+        cell::{Cell, views::Needed},
+        command::{Action, Instruction},
+        types::{AccountId, Refusal},
+    },
+    shell::{limits::Limits, work::Debts},
+};
+
+/// The work of a plan that uses all the resting orders that it sees, for each of them.
+const WORK_PER_MAKER: Duration = Duration::from_nanos(200);
+/// The size of a plan that the rate limit pays for: any in a market with three runners.
+const MAKERS_FREE: usize = 512;
+/// A call that would wait longer for its first turn is refused, since waiting orders hold capacity.
+const WAIT_MAX: Duration = Duration::from_millis(250);
+const CROWDED: ApiError = ApiError::Busy { retry_after_ms: 1_000 };
+
+pub struct Pacing {
+    ledgers: Option<Arc<Ledgers>>,
+    resting_orders: usize,
+}
+
+struct Ledgers {
+    /// Of all admitted orders.
+    booked: Debts,
+    /// Of the orders that have begun.
+    begun: Debts,
+}
+
+/// An order's place in its account's queue.
+pub struct Turn {
+    ledgers: Arc<Ledgers>,
+    account: AccountId,
+    work: Duration,
+    /// Without its money, the order needs no plan.
+    is_funded_first: bool,
+}
+
+impl Turn {
+    pub async fn begin(&self) {
+        self.ledgers.begun.until_repaid(self.account).await;
+        self.ledgers.begun.charge(self.account, self.work);
+    }
+
+    pub fn end(&self, result: &OrderResult) {
+        if self.is_funded_first && *result == Ok(Err(Refusal::InsufficientFunds)) {
+            self.ledgers.booked.refund(self.account, self.work);
+            self.ledgers.begun.refund(self.account, self.work);
+        }
+    }
+}
+
+impl Pacing {
+    pub fn new(limits: &Limits) -> Self {
+        let debts = || Debts::new(limits.account_work_ms);
+        let ledgers = debts().zip(debts()).map(|(booked, begun)| Arc::new(Ledgers { booked, begun }));
+        Self { ledgers, resting_orders: limits.resting_orders }
+    }
+
+    /// Refuses new orders of an account with too many resting ones, which one cancel-all would remove in one entry.
+    pub fn check_resting(&self, cell: &Cell, first: &Instruction) -> Result<(), ApiError> {
+        let resting = || cell.market(first.market()).map_or(0, |market| market.resting_count(first.account()));
+        let is_refused = self.resting_orders > 0
+            && matches!(first.action(), Action::Place(_) | Action::Batch(_))
+            && resting() >= self.resting_orders
+            && matches!(cell.needed(first), Needed::Funds(_));
+        if is_refused { Err(CROWDED) } else { Ok(()) }
+    }
+
+    /// Books the work of one call, and returns the turn of each instruction that needs one. The list may be empty.
+    pub fn turns(
+        &self,
+        cell: &Cell,
+        account: AccountId,
+        instructions: &[Instruction],
+    ) -> Result<MostlyOne<Option<Box<Turn>>>, ApiError> {
+        let market = instructions.first().and_then(|first| cell.market(first.market()));
+        let (Some(ledgers), Some(market)) = (&self.ledgers, market) else { return Ok(MostlyOne::new()) };
+        let sizes = market.plan_sizes(instructions);
+        if sizes.iter().all(|makers| *makers <= MAKERS_FREE) {
+            return Ok(MostlyOne::new());
+        }
+        if let Some(wait) = ledgers.booked.wait(account).filter(|wait| *wait > WAIT_MAX) {
+            return Err(ApiError::Busy { retry_after_ms: wait.as_millis() as u64 });
+        }
+        let turn = |(makers, instruction): (usize, &Instruction)| {
+            let work = WORK_PER_MAKER * makers.checked_sub(MAKERS_FREE).filter(|charged| *charged > 0)? as u32;
+            ledgers.booked.charge(account, work);
+            let is_funded_first =
+                matches!(instruction.action(), Action::Place(order) if market.is_funded_first(order, cell.format()));
+            Some(Box::new(Turn { ledgers: ledgers.clone(), account, work, is_funded_first }))
+        };
+        Ok(sizes.into_iter().zip(instructions).map(turn).collect())
+    }
+}
