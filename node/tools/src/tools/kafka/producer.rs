@@ -148,7 +148,7 @@ fn encode(batch: Vec<Record>) -> RecordBatch {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
+    use tokio::time::Instant;
 
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
