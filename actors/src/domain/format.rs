@@ -122,7 +122,7 @@ pub const MARKET_SAFEGUARDS: u16 = 12;
 #[doc(hidden)]
 pub const BOOK_SAFEGUARDS: u16 = 12;
 
-/// A new password keeps the login's known networks, and a reduction can leave less than the minimum stake.
+/// A new password keeps the login's known networks, and a reduction can leave half the minimum stake.
 #[doc(hidden)]
 pub const CUSTOMER_ALLOWANCES: u16 = 12;
 

@@ -269,7 +269,7 @@ def test_a_reduction_may_leave_less_than_the_minimum_stake_unless_rounding_pays(
         bet = {"betId": place(ada, number, "LAY", price, 2), "sizeReduction": by}
         return ada.betting.cancel_orders(f"1.{number}", [bet]).cancel_instruction_reports[0].error_code
 
-    assert [reduce(2, 1.5), reduce(1.19, 1.9), reduce(1.01, 1.5)] == [None, "INVALID_BET_SIZE", "INVALID_BET_SIZE"]
+    assert [reduce(2, 1.5), reduce(2.24, 1.51), reduce(1.01, 1.5)] == [None, "INVALID_BET_SIZE", "INVALID_BET_SIZE"]
 
 
 def test_a_bet_on_a_removed_runner_and_a_stray_limit_order(cluster, ada):

@@ -167,8 +167,10 @@ impl Market {
 
     /// Whether a reduction can leave this size at this price.
     pub(super) fn may_remain(&self, size: Minor, tick: Tick, format: u16) -> bool {
-        let ignores_minimum = format >= crate::domain::format::CUSTOMER_ALLOWANCES;
-        (ignores_minimum || self.is_size_of_new_order(size, tick)) && check_profit_ratio(size, tick).is_ok()
+        // Each fill can lose almost a minor unit to rounding, so many tiny remainders would pay their layer.
+        let is_allowed =
+            format >= crate::domain::format::CUSTOMER_ALLOWANCES && size + size >= self.definition.min_stake;
+        (is_allowed || self.is_size_of_new_order(size, tick)) && check_profit_ratio(size, tick).is_ok()
     }
 
     pub(super) fn exposure_if_open(&self, account: Option<u32>, checked: Checked, side: Side, size: Minor) -> Minor {

@@ -54,7 +54,10 @@ pub async fn run(args: &ReportArgs) -> Result<(), String> {
     if period.from >= period.to {
         return Err("--to must be later than --from; a date stands for the start of its day.".into());
     }
-    let Some(path) = &args.output else {
+    // Opening these again would truncate a file that the shell has redirected to.
+    let is_stdout =
+        |path: &PathBuf| ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].map(Path::new).contains(&&**path);
+    let Some(path) = args.output.as_ref().filter(|path| !is_stdout(path)) else {
         return match write(args, period, &mut io::stdout()).await {
             Err(ReportError::Write(error)) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
             written => written.map_err(|error| error.to_string()),
@@ -62,9 +65,11 @@ pub async fn run(args: &ReportArgs) -> Result<(), String> {
     };
     let unwritable = |error: io::Error| format!("{} cannot be written: {}.", path.display(), error.kind());
     // Renaming would replace a link, a pipe or a device.
-    let path = &path.canonicalize().ok().filter(|target| target.is_file()).unwrap_or_else(|| path.clone());
+    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc") || path == Path::new("/dev/stderr");
+    let path =
+        &path.canonicalize().ok().filter(|target| target.is_file() && !is_descriptor).unwrap_or_else(|| path.clone());
     if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
-        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(files::SECRET).open(path);
+        let file = OpenOptions::new().append(true).create(true).mode(files::SECRET).open(path);
         return write(args, period, &mut file.map_err(unwritable)?).await.map_err(|error| error.to_string());
     }
     let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new("."))).map_err(unwritable)?;

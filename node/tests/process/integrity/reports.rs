@@ -116,6 +116,14 @@ async fn totals_equal_the_audit_and_text_stays_text() {
         write_to(&link);
         assert!(link.is_symlink() && std::fs::read_to_string(&file).unwrap() == expected);
     }
+    for name in ["/dev/stdout", "/dev/fd/2"] {
+        std::fs::write(&file, "kept\n").unwrap();
+        let appending = || std::fs::OpenOptions::new().append(true).open(&file).unwrap();
+        let mut command = Command::new(PROGRAM);
+        command.args(["report", "voids", "--export", &export, "-o", name]).stdout(appending()).stderr(appending());
+        assert!(command.status().unwrap().success());
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), format!("kept\n{expected}"), "{name}");
+    }
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let reader = std::thread::spawn({
         let pipe = pipe.clone();

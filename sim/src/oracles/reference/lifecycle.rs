@@ -317,8 +317,9 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         let left = remaining - amount;
-        let is_large_enough =
-            format >= stakehold_actors::domain::format::CUSTOMER_ALLOWANCES || self.may_be_new(left, price);
+        let is_large_enough = (format >= stakehold_actors::domain::format::CUSTOMER_ALLOWANCES
+            && 2 * left >= self.definition.min_stake.0)
+            || self.may_be_new(left, price);
         let fits = left == 0 || is_large_enough && super::rules::liability(left, price) > 0;
         let is_judged = format >= NO_WAY_AROUND_ROUNDING && self.orders[at].side == Side::Lay && left > 0;
         if !fits || is_judged && self.pays_too_little(left, price) {

@@ -160,6 +160,11 @@ fn parse_secrets(provider: Provider, text: &str) -> Result<(HeaderValue, Vec<Web
     for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         let (name, value) = line.split_once('=').unwrap_or_default();
         match (name.trim(), value.trim().trim_matches(['"', '\''])) {
+            ("api_key" | "webhook_secret", value)
+                if value.contains(" #") || value.contains(['“', '”', '‘', '’', '…']) =>
+            {
+                return Err(format!("has a comment, curly quotes or `…` beside the value in line {number}"));
+            }
             ("api_key", key) if !key.is_empty() => api_keys.push(key),
             ("webhook_secret", secret) => webhook_keys.push(
                 WebhookKey::new(provider, secret).map_err(|why| format!("has a secret in line {number} that {why}"))?,
@@ -197,6 +202,8 @@ mod tests {
             ("api_key = hidden\nwebhook_secret = whsec_hidden!".into(), "line 2 that is not"),
             ("api_key = hidden\nwebhook_secret = whsec_aGlkZGVu".into(), "shorter than 16"),
             ("hidden".into(), "in line 1"),
+            (format!("api_key = hidden # live\n{secret}"), "a comment"),
+            (format!("api_key = “hidden”\n{secret}"), "curly quotes"),
         ] {
             let error = parse_secrets(Provider::Generic, &text).unwrap_err();
             assert!(error.contains(says) && !error.contains("hidden"), "{error}");

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, fs::File, io::Read as _, path::Path};
 
+use unicode_normalization::UnicodeNormalization as _;
+
 #[doc(hidden)]
 pub use super::values::DateOrder;
 use super::{
@@ -91,7 +93,8 @@ pub fn calendar_with(bytes: &[u8], order: Option<DateOrder>) -> Result<Calendar,
     let (column, mut kinds) = (table.column(&["kind", "sport"]), BTreeMap::new());
     let events = table.rows.iter().map(|(start, row)| {
         let next = kinds.len() as u64;
-        let kind = column.map(|column| *kinds.entry(row.get(column).to_lowercase()).or_insert(next));
+        let kind =
+            column.map(|column| *kinds.entry(String::from_iter(row.get(column).nfkc()).to_lowercase()).or_insert(next));
         if kinds.len() > KINDS_MAX {
             return Err(row.defect(&format!("the file has more than {KINDS_MAX} kinds of event")));
         }

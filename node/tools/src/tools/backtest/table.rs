@@ -165,6 +165,16 @@ fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defect>> 
     });
     // `#` alone is the usual title of a column of row numbers.
     let is_comment = |row: &Row| row.get(0).starts_with('#') && (row.get(0) != "#" || row.width() == 1);
+    // A name can begin with `#` too.
+    let is_unclear = move |row: &Row| {
+        is_comment(row) && row.fields().skip(1).any(|field| values::has_written_time(field) || values::is_day(field))
+    };
+    let all = all.map(move |row| match row {
+        Ok(row) if is_unclear(&row) => {
+            Err(row.defect("the row begins with `#` like a comment; remove the `#` or the row"))
+        }
+        row => row,
+    });
     all.filter(move |row| !row.as_ref().is_ok_and(|row| row.width() == 0 || is_comment(row)))
 }
 

@@ -127,6 +127,13 @@ fn a_calendar_has_kinds_only_in_a_column_of_that_name() {
 }
 
 #[test]
+fn accents_in_either_form_give_one_kind() {
+    let read =
+        |kind| files::calendar(format!("start,kind\n2030-06-01 15:30,f\u{fa}tbol\n2030-06-02 15:30,{kind}").as_bytes());
+    assert_eq!(read("Fu\u{301}tbol").unwrap(), read("f\u{fa}tbol").unwrap());
+}
+
+#[test]
 fn a_fixture_list_may_have_its_days_clocks_and_zones_in_columns() {
     let expected: Calendar = [START, START + 12 * DAY_MINUTES].map(|start| (start, None)).into_iter().collect();
     for text in [
@@ -136,6 +143,10 @@ fn a_fixture_list_may_have_its_days_clocks_and_zones_in_columns() {
         "Date;Kick-off\n01/06/30;15:30\n13/06/30;15:30",
         "start,length\n6/1/2030 3:30 PM,01:45\n6/13/2030 3:30 PM,01:45",
         "start,Time zone\n2030-06-01 11:30,America/New_York\n2030-06-13 21:00,+5:30",
+        "2030-06-01 17:30,Europe/Berlin\n2030-06-13 21:00,+05:30",
+        "name,Kick-off (UTC +2)\na,2030-06-01 17:30\nb,2030-06-13 17:30",
+        "Date,Time America/New_York\n2030-06-01,11:30\n2030-06-13,11:30",
+        "start_utc,timezone\n2030-06-01 15:30,Europe/Berlin\n2030-06-13 15:30,Asia/Tokyo",
     ] {
         assert_eq!(files::calendar(text.as_bytes()).as_ref(), Ok(&expected), "{text}");
     }
@@ -155,6 +166,8 @@ fn a_calendar_loses_no_event_silently() {
         ("date,time\n2030-06-01 00:00,TBC\n", "line 2: \"TBC\" is not a time of day"),
         ("date,time\n2030-06-01 00:00,15:30\n2030-06-02 01:00,15:30\n", "line 2: \"15:30\" is not a whole time"),
         ("13/06/2030 15:30\n06/14/2030 15:30", "line 2: \"06/14/2030 15:30\" is not a time"),
+        ("Kick-off (CEST)\n2030-06-01 15:30\n", "line 2: `cest` in the header is not a time zone"),
+        ("name,start\n#1 race,2030-06-01 15:30\n", "line 2: the row begins with `#`"),
         ("start,tz\n2030-06-01 15:30,IST\n", "line 2: \"IST\" is not a time zone"),
         ("start,tz\n2030-10-27 01:30,Europe/London\n", "line 2: its time zone skips or repeats"),
         ("a,b\n2030-06-01 15:30,2030-06-01 17:30\n", "line 2: several columns hold a time"),

@@ -25,6 +25,17 @@ pub const TIME_NAMES: [&str; 11] = [
 const ZONE_NAMES: [&str; 6] = ["timezone", "time zone", "time_zone", "tz", "utc offset", "utc_offset"];
 /// These name a time zone only if the first row has one there.
 const VAGUE_ZONE_NAMES: [&str; 2] = ["zone", "offset"];
+/// Words in the title of a column of times which say that they are not in UTC.
+const UNCLEAR_ZONES: [&str; 24] = [
+    "local", "bst", "cet", "cest", "eet", "eest", "mez", "mesz", "msk", "ist", "jst", "aest", "aedt", "brt", "et",
+    "est", "edt", "ct", "cst", "cdt", "mst", "pt", "pst", "pdt",
+];
+
+/// The zone at the end of a title such as `start (UTC+2)` or `start_utc`.
+fn zone_in(title: &str) -> Option<TimeZone> {
+    let title = title.trim_end_matches([')', ']']);
+    title.match_indices([' ', '(', '[', '_']).find_map(|(at, _)| values::zone(&title[at + 1..]))
+}
 
 #[derive(Debug, Default)]
 pub struct TimeColumns {
@@ -32,6 +43,8 @@ pub struct TimeColumns {
     main: usize,
     clock: Option<usize>,
     zone: Option<usize>,
+    /// The zone that the header gives the times. It overrides a column of zones.
+    title_zone: Option<TimeZone>,
     order: Option<DateOrder>,
 }
 
@@ -76,8 +89,24 @@ impl TimeColumns {
         let is_zone = |at: &usize| {
             has_name(at, &ZONE_NAMES) || (has_name(at, &VAGUE_ZONE_NAMES) && values::zone(first.get(*at)).is_some())
         };
+        // A score or a signed count is no offset.
+        let is_clear = |text: &str| {
+            let is_offset = text.starts_with(['+', '-']) && text.contains(':');
+            (is_offset || text.contains('/') || text.starts_with("UTC") || text.starts_with("GMT"))
+                && values::zone(text).is_some()
+        };
+        let holds_zones = |at: &usize| rows.iter().all(|row| is_clear(row.get(*at)));
+        let zone = (0..header.len()).find(is_zone).or_else(|| (0..first.width()).find(holds_zones));
+        let titles = || [clock, Some(main)].into_iter().flatten().filter_map(|at| header.get(at));
+        let title_zone = titles().find_map(|title| zone_in(title));
+        let mut words = titles().flat_map(|title| title.split(|c: char| !c.is_alphabetic()));
+        if let (None, None, Some(word)) = (zone, &title_zone, words.find(|word| UNCLEAR_ZONES.contains(word))) {
+            return Err(
+                first.defect(&format!("`{word}` in the header is not a time zone such as UTC+2 or Europe/London"))
+            );
+        }
         let order = order.or_else(|| rows.iter().find_map(|row| DateOrder::shown_by(row.get(main))));
-        Ok(Self { main, clock, zone: (0..header.len()).find(is_zone), order })
+        Ok(Self { main, clock, zone, title_zone, order })
     }
 
     pub fn contains(&self, column: usize) -> bool {
@@ -85,10 +114,14 @@ impl TimeColumns {
     }
 
     pub fn read(&self, row: &Row) -> Result<Minute, Defect> {
-        let zone = self.zone.map_or(Ok(TimeZone::UTC), |at| {
-            values::zone(row.get(at))
-                .ok_or_else(|| row.expected(at, "a time zone such as UTC, +02:00 or Europe/London"))
-        })?;
+        let zone = self.zone.filter(|_| self.title_zone.is_none());
+        let zone = zone.map_or_else(
+            || Ok(self.title_zone.clone().unwrap_or(TimeZone::UTC)),
+            |at| {
+                values::zone(row.get(at))
+                    .ok_or_else(|| row.expected(at, "a time zone such as UTC, +02:00 or Europe/London"))
+            },
+        )?;
         let main = values::with_year_first(row.get(self.main), self.order)
             .ok_or_else(|| row.expected(self.main, "clear about day and month; give --date-order dmy or mdy"))?;
         let text = match self.clock {
