@@ -152,7 +152,7 @@ def test_a_dispute_takes_what_stripe_has_withdrawn_whatever_its_status(node, pro
     assert [case["rule"] for case in node.get("/v1/cases")["cases"]] == ["chargeback"]
 
 
-@pytest.mark.parametrize(("amount", "logged"), [(10, "amount_too_small"), (500, "status=500")])
+@pytest.mark.parametrize(("amount", "logged"), [(10, "amount_too_small"), (500, '"status":500')])
 def test_a_refusal_or_a_stored_error_fails_the_deposit_and_is_logged(node, amount, logged):
     path = f"{Deposit(node).account}/payments/deposits"
 
