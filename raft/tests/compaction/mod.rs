@@ -25,11 +25,8 @@ async fn an_idle_cell_does_not_keep_the_log_from_shrinking() {
     for reference in 0..1_500 {
         cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
     }
-    // A purge triggers no sync, and is written with the next batch.
-    for reference in 1_500..1_510 {
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
-    }
+    // No further command comes whose sync could write the purges.
+    tokio::time::sleep(SHRINKS_WITHIN).await;
     for host in cluster.hosts.values() {
         let log = host.status().log;
         assert!(log.segments <= 5, "old segments are deleted: {log:?}");
@@ -42,7 +39,7 @@ async fn an_idle_cell_does_not_keep_the_log_from_shrinking() {
     }
     cluster.commit(CellId(1), Command::Add { reference: 2, n: 1 }).await;
     cluster.settle().await;
-    assert_eq!(cluster.total(), 1_510 + 8);
+    assert_eq!(cluster.total(), 1_500 + 8);
 }
 
 /// Commits one command per reference. With small segments and no compaction, a thousand fill dozens of segments.

@@ -253,8 +253,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node that finds no room for a snapshot ends itself." },
     Exhibit { name: "log.never_compacted", layer: "log", level: Cluster, oracle: "L1", also: &[], needs: &[Calm, RareSnapshots],
         what: "Nobody is asked to let go of the entries that keep an old segment." },
-    Exhibit { name: "log.purge_waits_for_company", layer: "log", level: Cluster, oracle: "L1", also: &[], needs: &[Calm, RareSnapshots],
-        what: "That entries are purged is written only with what somebody waits for." },
     Exhibit { name: "audit.asks_who_led_before", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[Relays, Partitions, Restarts],
         what: "A node without a replica of a cell goes on asking whom it once knew to lead it." },
     Exhibit { name: "audit.commission_left_out", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Audits, Settlements],
