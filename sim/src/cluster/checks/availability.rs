@@ -258,7 +258,9 @@ impl Service {
 
     /// How long a call has taken, in words, if its way is no reason for that.
     fn too_long(&self, asked: Try<'_>, now: u64, delay_ms: u64) -> Option<String> {
-        let took = (now - asked.at).saturating_sub((delay_ms + self.overrun_ms(delay_ms)) * 1_000);
+        // A statement also reads the result behind each of its settlements, for up to a second.
+        let results_ms = if matches!(asked.request, Request::Statement { .. }) { 1_000 } else { 0 };
+        let took = (now - asked.at).saturating_sub((delay_ms + self.overrun_ms(delay_ms) + results_ms) * 1_000);
         let turns = match asked.request {
             Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
             Request::PlaceWith { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
