@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 75] = [
+const PLANS: [&str; 76] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -80,6 +80,7 @@ const PLANS: [&str; 75] = [
     include_str!("../../corpus/repeat-joins-a-bet-delay-that-was-shortened-since.plan"),
     include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
     include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
+    include_str!("../../corpus/restore-takes-no-acknowledgement-before-its-receiver.plan"),
     include_str!("../../corpus/snapshot-gets-through-a-thin-link.plan"),
     include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),

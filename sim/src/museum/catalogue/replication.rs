@@ -353,7 +353,7 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A leader keeps taking commands for cells after it has proposed to split them off." },
     Exhibit { name: "restore.delivery_before_its_sender", layer: "consensus", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
         what: "A restore applies a delivery whose sender has not produced the messages by the cut." },
-    Exhibit { name: "restore.acknowledgement_before_its_receiver", layer: "consensus", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
+    Exhibit { name: "restore.acknowledgement_before_its_receiver", layer: "consensus", level: Plan, oracle: "Backup", also: &[], needs: &[],
         what: "A restore applies an acknowledgement whose receiver has not taken the messages in by the cut." },
     Exhibit { name: "gate.passes_in_a_joint_membership", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Recovery],
         what: "A rebuilt node says that it has caught up while its old incarnation still votes, and the next one is emptied." },
