@@ -40,6 +40,7 @@ pub mod machine;
 mod mesh;
 pub mod meta;
 mod outbox;
+mod pieces;
 pub mod placement;
 pub mod plain;
 pub mod points;

@@ -59,6 +59,11 @@ pub trait Disk: Send + Sync + 'static {
     fn list(&self, dir: &str) -> BoxFuture<'static, io::Result<Vec<String>>>;
     /// Number of `fsync` and `fdatasync` calls so far, for metrics.
     fn syncs(&self) -> u64;
+    /// Runs a long computation for a file on another thread, where `work` can use no timer. The result ends with it, and
+    /// repeats its panic. By default, polling the result does the work.
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        work
+    }
 }
 
 /// A traffic class. Each has its own ordered stream, so that no class blocks another.
@@ -85,6 +90,11 @@ pub trait Transport: Send + Sync + 'static {
     fn send(&self, to: NodeId, class: Class, frame: Bytes) -> bool;
     /// Whether a connection to the peer is up now.
     fn connected(&self, to: NodeId) -> bool;
+    /// Whether the peer's process has stopped or is out of reach, as opposed to busy. It is only a hint, with which a
+    /// follower campaigns sooner.
+    fn seems_dead(&self, _peer: NodeId) -> bool {
+        false
+    }
     /// Maximum frame size in bytes.
     fn largest(&self) -> usize {
         usize::MAX

@@ -137,6 +137,10 @@ pub struct SnapshotStore {
 }
 
 impl SnapshotStore {
+    pub(crate) fn disk(&self) -> &dyn Disk {
+        &*self.disk
+    }
+
     /// Lists the snapshots, syncs their directory entries and removes unfinished files.
     ///
     /// # Errors

@@ -45,7 +45,11 @@ pub fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Command> {
             Command::Execute { instruction: twisted(instruction, rng)?, admission: *admission }
         }
         Command::Fund(fund) => Command::Fund(Fund { instruction: twisted(&fund.instruction, rng)?, ..fund.clone() }),
-        Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } | Command::OpenLog { .. } => {
+        Command::Marker { .. }
+        | Command::Raise { .. }
+        | Command::TrimJournal { .. }
+        | Command::OpenLog { .. }
+        | Command::Step => {
             return None;
         }
         Command::Sportsbook(command) => {

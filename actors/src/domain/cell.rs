@@ -52,6 +52,7 @@ mod settle;
 mod snapshot;
 mod sportsbook;
 mod staff_payouts;
+mod steps;
 mod unplayed;
 pub mod views;
 
@@ -413,11 +414,34 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::TrimJournal { before } => self.trim_journal(before),
+            Command::Step => self.step_early(ctx),
             Command::OpenLog { secret } => self.open_log(secret),
             Command::Raise { format } => {
                 self.raise(format, ctx.stamp);
                 Ok(Verdict::Done)
             }
+        }
+    }
+
+    /// Acts on a deadline that has been removed from the table.
+    fn meet(&mut self, ctx: &mut ApplyContext<'_>, due: Stamp, deadline: Deadline) {
+        match deadline {
+            Deadline::Start(market) => self.start(ctx, market),
+            Deadline::Heartbeat(account) => self.heartbeat_expired(ctx, account, due),
+            Deadline::Pending(market, key) => {
+                reached!("pending.expired");
+                self.refuse_pending(ctx, market, key, Refusal::InsufficientFunds);
+            }
+            Deadline::Settlement(market) => self.settlement_step(ctx, market),
+            Deadline::Filing(market) => self.archive_orders(ctx, market),
+            Deadline::Refusals(market, account) => self.evict_refusals(ctx, market, account),
+            Deadline::Reconciliation(market) => self.reconciliation_step(ctx, market),
+            Deadline::Seal(market) => self.seal(ctx, market),
+            Deadline::FilingStep => self.filing_step(ctx),
+            Deadline::Approval(approval) => self.approval_due(ctx, approval),
+            Deadline::Ticket(ticket) => self.ticket_due(ctx, ticket),
+            Deadline::TicketStep => self.ticket_step(ctx),
+            Deadline::Delay(market) => self.end_delays(ctx, market),
         }
     }
 
@@ -545,24 +569,7 @@ impl Machine for Cell {
 
     fn fire(&mut self, stamp: Stamp, out: &mut Out<Self>) {
         for (due, deadline) in self.head.deadlines.due(stamp) {
-            self.with_context(stamp, out, |cell, ctx| match deadline {
-                Deadline::Start(market) => cell.start(ctx, market),
-                Deadline::Heartbeat(account) => cell.heartbeat_expired(ctx, account, due),
-                Deadline::Pending(market, key) => {
-                    reached!("pending.expired");
-                    cell.refuse_pending(ctx, market, key, Refusal::InsufficientFunds);
-                }
-                Deadline::Settlement(market) => cell.settlement_step(ctx, market),
-                Deadline::Filing(market) => cell.archive_orders(ctx, market),
-                Deadline::Refusals(market, account) => cell.evict_refusals(ctx, market, account),
-                Deadline::Reconciliation(market) => cell.reconciliation_step(ctx, market),
-                Deadline::Seal(market) => cell.seal(ctx, market),
-                Deadline::FilingStep => cell.filing_step(ctx),
-                Deadline::Approval(approval) => cell.approval_due(ctx, approval),
-                Deadline::Ticket(ticket) => cell.ticket_due(ctx, ticket),
-                Deadline::TicketStep => cell.ticket_step(ctx),
-                Deadline::Delay(market) => cell.end_delays(ctx, market),
-            });
+            self.with_context(stamp, out, |cell, ctx| cell.meet(ctx, due, deadline));
         }
     }
 

@@ -410,6 +410,9 @@ pub enum Command {
         market: MarketId,
         rules: DelayRules,
     },
+    /// Takes the next step of a settlement, a review of tickets or filing before its deadline. Before format 12, this
+    /// gives `WRONG_STATE`.
+    Step,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -126,7 +126,8 @@ pub const BOOK_SAFEGUARDS: u16 = 12;
 #[doc(hidden)]
 pub const CUSTOMER_ALLOWANCES: u16 = 12;
 
-/// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch.
+/// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch. The leader sets the pace
+/// of long jobs.
 #[doc(hidden)]
 pub const BOUNDED_WORK: u16 = 12;
 

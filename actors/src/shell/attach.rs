@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 use super::{
     feed::{CellFeed, Feeds},
-    leader::{Leaders, cell::CellLeader, maintenance},
+    leader::{Leaders, background, cell::CellLeader, maintenance},
     limits::Limits,
     replica::{CellReplica, ExchangeMachine, LocalCells},
     router::Router,
@@ -20,7 +20,7 @@ pub struct Attachments {
     pub replicas: LocalCells,
     pub leaders: Arc<Leaders>,
     pub feeds: Arc<Feeds>,
-    pub tasks: BTreeMap<CellId, [JoinHandle<()>; 3]>,
+    pub tasks: BTreeMap<CellId, [JoinHandle<()>; 4]>,
 }
 
 impl Attachments {
@@ -40,6 +40,7 @@ impl Attachments {
                     host.run_vital(leader.replica.clone().publish_effects(vec![leader.clone(), feed])),
                     host.run_vital(leader.clone().follow_leadership()),
                     host.run_vital(maintenance::run(leader.clone(), Arc::downgrade(host))),
+                    host.run_vital(background::run(leader.clone(), self.leaders.turns.clone())),
                 ]
             });
         }

@@ -161,6 +161,7 @@ fn command_encoding_is_stable() {
                 reference: reference("market-1"),
             },
             "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
+            "step": Command::Step => Command::Step,
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },

@@ -221,6 +221,21 @@ async fn a_surge_has_twenty_times_the_calls_and_cancels_resting_orders() {
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn the_neighbour_sends_every_customer_operation_in_a_valid_form() {
+    let report = embedded("--mode neighbour --bets 100 --rate 50 --warm-up 0 --duration 100ms", Path::new(".")).await;
+    let operations = report["operations"].as_array().unwrap();
+    let statuses = |name: &str| &operations.iter().find(|harm| harm["operation"] == name).unwrap()["statuses"];
+    for served in ["statement", "starting_prices", "events", "cleared_orders", "cancel_order", "replace", "ticket"] {
+        assert!(statuses(served)["200"].is_u64(), "{served}: {}", statuses(served));
+    }
+    assert!(
+        operations.iter().all(|harm| harm["operation"] != "settle" && harm["statuses"]["500"].is_null()),
+        "{report}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn a_settled_markets_bets_are_found_again() {
     let shell = Shell::new().await;
     let line = "bench --mode settle --bets 205 --wallets 20 --markets 3 --rate 50 --warm-up 0 --duration 200ms --json";

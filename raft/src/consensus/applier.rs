@@ -13,7 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::{Stream, StreamExt};
+use futures::{Stream, StreamExt, stream::BoxStream};
 use openraft::{
     EmptyNode, EntryPayload, RaftSnapshotBuilder,
     storage::{EntryResponder, RaftStateMachine},
@@ -31,7 +31,7 @@ use crate::{
     ids::{CellId, RaftId},
     limit,
     machine::Chunks,
-    reached, seldom,
+    pieces, reached, seldom,
     snapshots::{SnapshotError, SnapshotMeta as StoredMeta, SnapshotStore},
     timer,
 };
@@ -177,7 +177,7 @@ impl RaftStateMachine<Types> for Applier {
         Builder {
             cell: self.cell,
             meta,
-            frozen,
+            frozen: frozen.map(Arc::from),
             replica: self.replica.clone(),
             snapshots: self.snapshots.clone(),
             archive: self.archive.clone(),
@@ -223,7 +223,7 @@ impl RaftStateMachine<Types> for Applier {
 pub(crate) struct Builder {
     cell: CellId,
     meta: SnapshotMeta,
-    frozen: Option<Box<dyn Frozen>>,
+    frozen: Option<Arc<dyn Frozen>>,
     replica: Arc<dyn DynReplica>,
     snapshots: SnapshotStore,
     archive: Archive,
@@ -235,25 +235,17 @@ impl fmt::Debug for Builder {
     }
 }
 
-/// Approximate size of the pieces in which a snapshot is serialised and written.
-const PIECE_BYTES: usize = 64 << 10;
 /// Delay before a snapshot is retried on a full disk.
 const FULL_RETRY: Duration = Duration::from_secs(1);
 
-fn next_piece(chunks: &mut Chunks<'_>) -> Option<Vec<u8>> {
-    let mut piece = Vec::with_capacity(PIECE_BYTES);
-    while piece.len() < limit!(PIECE_BYTES, miniature = 4 << 10)
-        && let Some(chunk) = chunks.next()
-    {
-        piece.extend_from_slice(&chunk);
-    }
-    (!piece.is_empty()).then_some(piece)
+fn pieces_of(frozen: &Arc<dyn Frozen>, snapshots: &SnapshotStore) -> BoxStream<'static, Vec<u8>> {
+    pieces::of(snapshots.disk(), frozen.clone(), |frozen| frozen.snapshot())
 }
 
 /// The whole snapshot in memory. Yields after each piece.
-pub(super) async fn serialise(frozen: &dyn Frozen) -> Vec<u8> {
-    let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
-    while let Some(piece) = next_piece(&mut chunks) {
+pub(super) async fn serialise(frozen: &Arc<dyn Frozen>, snapshots: &SnapshotStore) -> Vec<u8> {
+    let (mut pieces, mut data) = (pieces_of(frozen, snapshots), Vec::new());
+    while let Some(piece) = pieces.next().await {
         data.extend_from_slice(&piece);
         tokio::task::yield_now().await;
     }
@@ -270,13 +262,13 @@ impl Builder {
     pub(super) async fn rebuild(mut self) -> Result<Bytes, io::Error> {
         reached!("snapshot.mended_for_a_peer");
         let frozen = self.build().await?;
-        Ok(serialise(&*frozen).await.into())
+        Ok(serialise(&frozen, &self.snapshots).await.into())
     }
 
     /// Writes the snapshot durably and returns the frozen state.
-    async fn build(&mut self) -> Result<Box<dyn Frozen>, io::Error> {
+    async fn build(&mut self) -> Result<Arc<dyn Frozen>, io::Error> {
         let frozen = self.frozen.take().ok_or_else(halted)?;
-        Self::save_until_done(self.cell, &self.meta, &*frozen, (&self.snapshots, &self.archive)).await?;
+        Self::save_until_done(self.cell, &self.meta, &frozen, (&self.snapshots, &self.archive)).await?;
         for (cell, history) in frozen.histories() {
             self.replica.saved_history(cell, history.closed());
         }
@@ -287,7 +279,7 @@ impl Builder {
     pub(super) async fn save_until_done(
         group: CellId,
         meta: &SnapshotMeta,
-        frozen: &dyn Frozen,
+        frozen: &Arc<dyn Frozen>,
         stores: (&SnapshotStore, &Archive),
     ) -> Result<(), io::Error> {
         while let Err(error) = Self::save(group, meta, frozen, stores).await {
@@ -296,11 +288,11 @@ impl Builder {
         Ok(())
     }
 
-    /// Writes the snapshot, yielding after each piece (a few hundred microseconds of work).
+    /// Writes the snapshot, yielding after each piece.
     pub(super) async fn save(
         group: CellId,
         meta: &SnapshotMeta,
-        frozen: &dyn Frozen,
+        frozen: &Arc<dyn Frozen>,
         (snapshots, archive): (&SnapshotStore, &Archive),
     ) -> Result<(), SnapshotError> {
         // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
@@ -314,8 +306,8 @@ impl Builder {
             written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
         }
         let mut writer = snapshots.begin(group.0, stored(meta)).await?;
-        let mut chunks = frozen.snapshot();
-        while let Some(piece) = next_piece(&mut chunks) {
+        let mut pieces = pieces_of(frozen, snapshots);
+        while let Some(piece) = pieces.next().await {
             if let Err(error) = writer.push(piece.into()).await {
                 writer.abandon().await?;
                 return Err(error);

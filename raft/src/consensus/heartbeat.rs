@@ -12,6 +12,9 @@
 //! - While it is partitioned together with a minority, as is possible with five replicas. Its followers would otherwise
 //!   consider their state current while the majority advances under another leader.
 //!
+//! A follower waits out its leader's lease and then an election timeout, which gives a busy leader time to return. If
+//! the leader [seems dead](Transport::seems_dead), it waits only for the lease. Voters enforce the lease either way.
+//!
 //! Invariant: ticks resume before a follower's election timeout, because no replica campaigns without them.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
@@ -27,6 +30,8 @@ const MISSED_AFTER: u32 = 2;
 /// Election timeouts for which an unanswered leader keeps sending heartbeats. It is then silent for twice as long:
 /// enough for in-flight messages to arrive, its lease to expire and other replicas to campaign.
 const SILENCE_AFTER: u32 = 4;
+/// Time for the other voters' leases to end, and for a node that was busy itself to read its packets.
+const CAMPAIGN_MARGIN: Duration = Duration::from_millis(5);
 
 impl Engine {
     /// Beats at each multiple of `every` after `origin`, which all groups of a node share, until the group stops.
@@ -66,6 +71,27 @@ impl Engine {
             if leads && !silent && self.raft.trigger().heartbeat().await.is_err() {
                 return;
             }
+            if missed && let Some(leader) = leader.filter(|_| state == ServerState::Follower) {
+                self.replace_if_dead(leader, every, net).await;
+            }
+        }
+    }
+
+    /// Campaigns if this replica's turn comes before the next beat. Voters take turns by id, so as not to split the vote.
+    /// After two beats the election timeout takes over.
+    async fn replace_if_dead(&self, leader: RaftId, every: Duration, net: &dyn Transport) {
+        let (heard, now) = (*self.last_leader(), Instant::now());
+        let rank = self.members().voters().into_iter().filter(|id| *id != leader && *id < self.id).count();
+        let turn = heard.1 + self.election + every / 2 * rank as u32;
+        if heard.0 != leader || turn > now + every || now > turn + every * 2 || !net.seems_dead(leader.node()) {
+            return;
+        }
+        timer::sleep_until(turn.max(now) + CAMPAIGN_MARGIN).await;
+        let has_not_voted = self.raft.server_metrics().borrow_watched().current_leader == Some(leader);
+        if has_not_voted && *self.last_leader() == heard && net.seems_dead(leader.node()) {
+            reached!("lead.dead_leader_replaced_early");
+            // Fails only if the group has stopped.
+            let _ = self.raft.trigger().elect(true).await;
         }
     }
 

@@ -1,6 +1,6 @@
 //! The first stored state of a group that has split off or is restored: a snapshot, and a log that is purged up to it.
 
-use std::{collections::BTreeSet, io};
+use std::{collections::BTreeSet, io, sync::Arc};
 
 use super::{
     applier::{Builder, DynReplica, Frozen, serialise},
@@ -20,14 +20,14 @@ use crate::{
 pub(crate) async fn write_first_snapshot(
     split: &Split,
     (own, replica): (RaftId, &dyn DynReplica),
-    frozen: &dyn Frozen,
+    frozen: Arc<dyn Frozen>,
     stores: (&SnapshotStore, &Archive),
 ) -> io::Result<(Vec<Record>, GroupState)> {
     let at = codec::log_id(split.term, split.index);
     let meta = first_meta(at, split.voters.clone());
-    Builder::save_until_done(split.group(), &meta, frozen, stores).await?;
+    Builder::save_until_done(split.group(), &meta, &frozen, stores).await?;
     // From memory, so that damage to the new file cannot stop a node that still has the state.
-    let data = serialise(frozen).await;
+    let data = serialise(&frozen, stores.0).await;
     replica.restore(&data).map_err(io::Error::other)?(&meta);
     Ok(first_records(at, own))
 }
@@ -36,11 +36,11 @@ pub(crate) async fn write_first_snapshot(
 pub(crate) async fn write_seed_snapshot(
     group: CellId,
     (own, voters): (RaftId, BTreeSet<RaftId>),
-    frozen: &dyn Frozen,
+    frozen: Arc<dyn Frozen>,
     stores: (&SnapshotStore, &Archive),
 ) -> io::Result<Vec<Record>> {
     let at = codec::log_id(1, 1);
-    Builder::save(group, &first_meta(at, voters), frozen, stores).await.map_err(io::Error::other)?;
+    Builder::save(group, &first_meta(at, voters), &frozen, stores).await.map_err(io::Error::other)?;
     Ok(first_records(at, own).0)
 }
 

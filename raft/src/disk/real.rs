@@ -19,7 +19,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::{FutureExt, executor::block_on, future::BoxFuture};
 use rustix::io::Errno;
 use thiserror::Error;
 use tokio::sync::oneshot;
@@ -32,6 +32,8 @@ const LOG_DIR: &str = "wal/";
 /// Bytes zero-filled between syncs. A log sync waits for all earlier writes to the disk, and a few megabytes of them
 /// take as long as dozens of log syncs.
 const ZERO_FILL_BYTES: usize = 256 << 10;
+/// Offloaded work gets about a quarter of a core that it shares with a busy thread.
+const OFFLOAD_NICENESS: i32 = 5;
 /// Maximum number of file handles that each thread caches.
 const OPEN_FILES: usize = 8;
 /// Suffix of a temporary file, which is renamed once it is complete.
@@ -210,6 +212,23 @@ impl Disk for RealDisk {
 
     fn syncs(&self) -> u64 {
         self.inner.syncs.load(Ordering::Relaxed)
+    }
+
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        let (sender, receiver) = mpsc::channel();
+        let run = move || {
+            // Elsewhere this would lower the whole process. A failure leaves the usual priority.
+            if cfg!(target_os = "linux") {
+                let _ = rustix::process::nice(OFFLOAD_NICENESS);
+            }
+            receiver.into_iter().for_each(block_on);
+        };
+        if thread::Builder::new().name("snapshot".into()).spawn(run).is_err() {
+            return work;
+        }
+        let (work, done) = work.remote_handle();
+        sender.send(work).expect("the thread waits for its work");
+        done.boxed()
     }
 }
 

@@ -1,6 +1,6 @@
 //! Writes a [cut](Cut) as the first state of a new cluster's node.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
 
@@ -82,9 +82,9 @@ pub async fn seed_node_from<M: Machine>(
                 }
             }
             let voters: BTreeSet<RaftId> = plan.voters.iter().map(|node| RaftId::new(*node, 0)).collect();
-            let frozen = FrozenCells::of(replicas.iter().copied(), replicas.len() > 1, &[]);
+            let frozen = Arc::new(FrozenCells::of(replicas.iter().copied(), replicas.len() > 1, &[]));
             let first =
-                write_seed_snapshot(*group, (own, voters), &frozen, (&snapshots, &archive)).await.map_err(disk)?;
+                write_seed_snapshot(*group, (own, voters), frozen, (&snapshots, &archive)).await.map_err(disk)?;
             records.extend(first.into_iter().chain([notes::of_incarnation(0)]).map(|record| (*group, record)));
         }
         notes::write(&wal, records).await.map_err(SeedError::Disk)

@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::{StreamExt, future::join_all};
 use tokio::sync::mpsc;
 
 use super::{Host, RaftGroup};
@@ -19,16 +19,15 @@ use crate::{
     ids::CellId,
     limit,
     machine::Machine,
-    plain,
+    pieces, plain,
     replica::{FrozenReplica, Replica},
+    seam::Disk,
     timer,
 };
 
 /// Bytes of entries in a response, which each group's last entry may exceed.
 const LOG_BYTES_MAX: usize = 8 << 20;
 const PIECE_BYTES: usize = 4 << 20;
-/// Bytes that are serialised before other tasks run.
-const YIELD_BYTES: usize = 64 << 10;
 /// Snapshots that can be exported at once. A further one ends the oldest.
 const EXPORTS_MAX: usize = 4;
 /// An export whose next piece is not fetched for this long ends, and frees its copy of the state.
@@ -132,9 +131,9 @@ impl<M: Machine> Host<M> {
                     (Export { id, index, is_shared: cells.is_shared(), volumes }, frozen)
                 })
             })??;
-        let (sender, pieces) = mpsc::channel(1);
+        let ((sender, pieces), disk) = (mpsc::channel(1), self.world.disk.clone());
         self.spawn(async move {
-            serialise(&frozen, &sender).await;
+            serialise(&*disk, frozen, &sender).await;
         });
         let mut open = self.exports.open();
         if open.len() >= EXPORTS_MAX {
@@ -150,22 +149,22 @@ fn position(LogPosition { term, index }: LogPosition) -> Position {
 }
 
 /// Returns `None` if the export was abandoned.
-async fn serialise<M: Machine>(cells: &[(CellId, FrozenReplica<M>)], pieces: &mpsc::Sender<Piece>) -> Option<()> {
-    let send = |piece| async { timer::timeout(EXPORT_IDLE, pieces.send(piece)).await.ok()?.ok() };
+async fn serialise<M: Machine>(
+    disk: &dyn Disk,
+    cells: Vec<(CellId, FrozenReplica<M>)>,
+    sender: &mpsc::Sender<Piece>,
+) -> Option<()> {
+    let send = |piece| async { timer::timeout(EXPORT_IDLE, sender.send(piece)).await.ok()?.ok() };
     for (cell, replica) in cells {
-        let (mut piece, mut yielded_at) = (Vec::new(), 0);
-        for chunk in replica.snapshot() {
+        let (mut parts, mut piece) = (pieces::of(disk, Arc::new(replica), FrozenReplica::snapshot), Vec::new());
+        while let Some(part) = parts.next().await {
             if piece.len() >= limit!(PIECE_BYTES, miniature = 16 << 10) {
-                send(Some((*cell, std::mem::take(&mut piece).into()))).await?;
-                yielded_at = 0;
+                send(Some((cell, std::mem::take(&mut piece).into()))).await?;
             }
-            piece.extend_from_slice(&chunk);
-            if piece.len() >= yielded_at + YIELD_BYTES {
-                yielded_at = piece.len();
-                tokio::task::yield_now().await;
-            }
+            piece.extend_from_slice(&part);
+            tokio::task::yield_now().await;
         }
-        send(Some((*cell, piece.into()))).await?;
+        send(Some((cell, piece.into()))).await?;
     }
     send(None).await
 }

@@ -490,6 +490,7 @@ impl Run {
         if life.skip(to) {
             return;
         }
+        life.plug().set_dead(self.wires.without_pulse(id));
         let was_up = life.kernel().is_some();
         self.watch.enter(Some(id), life.clock_ms());
         let end = node.run(to);

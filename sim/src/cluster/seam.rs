@@ -128,11 +128,17 @@ struct Plugged {
     sent: Vec<Sent>,
     /// A bit per node.
     connected: u64,
+    /// A bit per node.
+    dead: u64,
 }
 
 impl Plug {
     pub fn take_sent(&self) -> Vec<Sent> {
         std::mem::take(&mut lock(&self.0).sent)
+    }
+
+    pub(super) fn set_dead(&self, peers: impl Iterator<Item = NodeId>) {
+        lock(&self.0).dead = peers.fold(0, |bits, peer| bits | 1 << peer.0);
     }
 
     pub fn set_connected(&self, to: NodeId, connected: bool) {
@@ -157,6 +163,10 @@ impl Transport for Plug {
 
     fn connected(&self, to: NodeId) -> bool {
         lock(&self.0).connected & (1 << to.0) != 0
+    }
+
+    fn seems_dead(&self, peer: NodeId) -> bool {
+        lock(&self.0).dead & (1 << peer.0) != 0
     }
 
     fn largest(&self) -> usize {

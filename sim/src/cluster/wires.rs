@@ -210,6 +210,11 @@ impl Wires {
         self.lost.pop_front()
     }
 
+    /// The nodes whose pulse does not reach `to`. A paused node counts as busy.
+    pub(super) fn without_pulse(&self, to: NodeId) -> impl Iterator<Item = NodeId> {
+        self.nodes.iter().copied().filter(move |from| !self.alive.contains(from) || self.cuts.contains(&(*from, to)))
+    }
+
     /// Whether neither hears the other.
     pub fn are_apart(&self, a: NodeId, b: NodeId) -> bool {
         self.cuts.contains(&(a, b)) && self.cuts.contains(&(b, a))

@@ -1,4 +1,5 @@
 //! The workload of firm delays: markets that have one turn in-play, and their delay and rules change.
+//! Long jobs take early steps, which need the same format.
 
 use stakehold_actors::domain::{command::Command, delay::DelayRules, format};
 use stakehold_raft::CellId;
@@ -27,6 +28,7 @@ impl Run {
                 let rules = DelayRules { firm: self.rng.percent(90), fill_or_kill: self.rng.percent(70) };
                 Command::SetDelayRules { market, rules }
             }
+            5..40 => Command::Step,
             _ => return,
         };
         self.propose(CellId(market.cell().unwrap_or_default()), command);

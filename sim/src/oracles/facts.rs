@@ -224,6 +224,7 @@ impl<'a> Facts<'a> {
             | Command::Marker { .. }
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
+            | Command::Step
             | Command::OpenLog { .. }
             | Command::Sportsbook(_)
             | Command::Login(_)

@@ -141,6 +141,7 @@ impl Cell {
             | Command::Marker { .. }
             | Command::Raise { .. }
             | Command::TrimJournal { .. }
+            | Command::Step
             | Command::Login(_)
             | Command::By(_)
             | Command::Decide(_)

@@ -126,7 +126,7 @@ impl Cell {
         }
         if filed == most {
             reached!("final.filed_in_steps");
-            return self.head.deadlines.set(self.next_step(ctx), Deadline::Filing(id));
+            return self.schedule_step(ctx, Deadline::Filing(id));
         }
         reached!("final.filed");
         slot.archive = ArchiveState::Filed(std::mem::take(filer).finish(width, &mut put));

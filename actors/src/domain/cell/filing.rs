@@ -95,7 +95,7 @@ impl Cell {
 
     fn schedule_filing_step(&mut self, ctx: &ApplyContext<'_>) {
         if !self.markets.to_file.is_empty() {
-            self.head.deadlines.set(self.next_step(ctx), Deadline::FilingStep);
+            self.schedule_step(ctx, Deadline::FilingStep);
         }
     }
 }

@@ -49,7 +49,7 @@ impl Cell {
         })
     }
 
-    /// When the next step of a long job is due. A deadline at the current stamp would fire before each of an entry's
+    /// The earliest time for the next step of a long job. A deadline at the current stamp would fire before each of an entry's
     /// hundreds of items, so the whole job would run in one apply and stall the node.
     pub(super) fn next_step(&self, ctx: &ApplyContext<'_>) -> Stamp {
         let later = self.format >= format::ONE_STEP_AN_ENTRY;
@@ -68,7 +68,7 @@ impl Cell {
         self.record_results(ctx.stamp, id, paid, step);
         if finished == Some(false) {
             reached!("settle.in_steps");
-            return self.head.deadlines.set(self.next_step(ctx), Deadline::Settlement(id));
+            return self.schedule_step(ctx, Deadline::Settlement(id));
         }
         let Some(slot) = self.markets.get(&id) else { return };
         assert_eq!(slot.market.clearing().0, 0, "I5: what market {id} cleared does not add up to zero");

@@ -148,6 +148,7 @@ impl Market {
     /// Withdraws each resting order for which `which` returns a reason, account by account and newest first.
     pub(super) fn withdraw_all(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<WithdrawReason>) {
         for account in 0..self.accounts.len() {
+            self.prefetch_resting(account);
             for number in self.accounts[account].resting.clone().iter().rev() {
                 if let Some(how) = which(self.order_ref(number)) {
                     self.withdraw_rest(number, how, out);

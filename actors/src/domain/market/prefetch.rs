@@ -9,6 +9,8 @@ use crate::domain::{
 
 /// Length of the pointer chain from a market to the account of the first matching order.
 pub const PREFETCH_DEPTH: u8 = 6;
+const ACCOUNTS_AHEAD: usize = 2;
+const RESTING_AHEAD: usize = 16;
 
 impl Market {
     /// Prefetches, by depth, the order's account and runner, the book, the first matching order and its account.
@@ -38,6 +40,19 @@ impl Market {
                 maker(runner).into_iter().for_each(|maker| self.accounts.prefetch(self.order_ref(maker).account));
             }
             _ => {}
+        }
+    }
+
+    /// For a walk over all resting orders that is at `account`: prefetches those of the next accounts.
+    pub(super) fn prefetch_resting(&self, account: usize) {
+        let later = (account + ACCOUNTS_AHEAD < self.accounts.len()).then(|| &self.accounts[account + ACCOUNTS_AHEAD]);
+        if let Some(later) = later.filter(|later| later.resting.iter().next().is_some()) {
+            later.positions.prefetch();
+            later.stakes.prefetch();
+            for OrderNo(at) in later.resting.iter().rev().take(RESTING_AHEAD) {
+                self.orders.prefetch(at as usize);
+                self.extension.notes.prefetch(at as usize);
+            }
         }
     }
 }

@@ -13,6 +13,9 @@ use crate::domain::{
     types::{AccountId, MarketId},
 };
 
+/// Milliseconds after which the next step of a long job is due.
+pub(crate) const STEP_PAUSE_MS: u64 = 100;
+
 /// A timer's action. Deadlines with the same stamp fire in variant order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Deadline {
@@ -60,6 +63,14 @@ impl Deadlines {
 
     pub fn next(&self) -> Option<Stamp> {
         self.table.first().map(|(due, _)| *due)
+    }
+
+    /// The pending steps of long jobs. None is due more than one pause after the first deadline, which bounds the scan.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = (Stamp, Deadline)> {
+        use Deadline::{Filing, FilingStep, Settlement, TicketStep};
+        let last = self.next().unwrap_or(0).saturating_add(STEP_PAUSE_MS);
+        let soon = self.table.iter().copied().take_while(move |(due, _)| *due <= last);
+        soon.filter(|(_, deadline)| matches!(deadline, Settlement(_) | TicketStep | Filing(_) | FilingStep))
     }
 
     /// Removes and returns the deadlines due at `stamp`. One that is set while these fire waits for the next call, even

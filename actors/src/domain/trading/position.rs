@@ -87,6 +87,10 @@ impl Position {
 pub struct Positions(SmallVec<[(u16, Position); 1]>);
 
 impl Positions {
+    pub(crate) fn prefetch(&self) {
+        crate::domain::containers::prefetch::value(&*self.0);
+    }
+
     pub fn get(&self, runner: u16) -> Position {
         self.find(runner).map_or_else(|_| Position::default(), |at| self.0[at].1)
     }

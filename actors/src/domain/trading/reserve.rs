@@ -117,6 +117,10 @@ impl Levels {
 pub(crate) struct Stakes(Vec<(u16, Levels)>);
 
 impl Stakes {
+    pub fn prefetch(&self) {
+        crate::domain::containers::prefetch::value(&*self.0);
+    }
+
     /// Counts the account's side of a fill.
     pub fn add_fill(&mut self, runner: u16, side: Side, price: u32, stake: Minor, removals: Removals) {
         let add = |level: &mut Level| {

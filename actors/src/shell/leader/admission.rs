@@ -103,6 +103,7 @@ impl Priority {
             | Command::Finalise { .. }
             | Command::Marker { .. }
             | Command::TrimJournal { .. }
+            | Command::Step
             | Command::OpenLog { .. }
             | Command::Admin(_)
             | Command::Decide(_)

@@ -12,7 +12,7 @@ use std::{
 };
 
 use stakehold_raft::{reached, seldom};
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 use super::{
     MostlyOne,
@@ -49,6 +49,8 @@ pub struct CellLeader {
     pub wallets: Arc<ActorPool<AccountId, WalletActor>>,
     /// Kept here because a funding that admission control rejects never reaches a wallet's mailbox.
     pub rejected_fundings: Arc<Mutex<RejectedFundings>>,
+    /// Wakes the [background](super::background) task.
+    pub may_have_steps: Notify,
     wallet_arrivals: Mutex<ArrivalOrder>,
     orphans: Arc<Orphans>,
     /// Whether decisions are passed on by entry instead of one by one. Changes only between entries.
@@ -74,6 +76,7 @@ impl CellLeader {
             markets,
             wallets,
             rejected_fundings,
+            may_have_steps: Notify::new(),
             wallet_arrivals: Mutex::default(),
             orphans,
             combines_decisions: AtomicBool::new(false),
@@ -82,8 +85,13 @@ impl CellLeader {
 
     /// Admits a command and has the market's actor propose it.
     pub async fn market_command(&self, market: MarketId, command: Command) -> Result<Verdict, Failure> {
-        let permit = self.admission.admit(Priority::of(&command))?;
-        self.ask_market(market, [(command, permit)]).remove(0).await
+        let priority = Priority::of(&command);
+        let permit = self.admission.admit(priority)?;
+        let verdict = self.ask_market(market, [(command, permit)]).remove(0).await;
+        if priority == Priority::Operator {
+            self.may_have_steps.notify_one();
+        }
+        verdict
     }
 
     /// Admits a command and has the wallet's actor propose it.

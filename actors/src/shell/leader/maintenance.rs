@@ -25,6 +25,9 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
     let mut raising = None;
     for tick in 1_u64.. {
         leader.sweep();
+        if replica.group.is_leader() && replica.read(Cell::has_steps) {
+            leader.may_have_steps.notify_one();
+        }
         sample_outbox(replica);
         raising = raise_format(replica, raising);
         if tick.is_multiple_of(FINALISE_EVERY_TICKS) {

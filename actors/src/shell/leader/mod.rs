@@ -3,7 +3,7 @@
 //! [`requests`] turns a call into commands or orders. They pass [`admission`] control and [`pacing`], and go to a [`market`] or
 //! [`wallet`] actor of the cell's [`CellLeader`]. Each order runs as an [`order`] task, which gets its money through
 //! [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
-//! [`direct`] carries the node's own requests, for [`logins`] and [`admin`].
+//! [`direct`] carries the node's own requests, for [`logins`] and [`admin`]. [`background`] paces long jobs.
 //!
 //! ractor's mailboxes are unbounded, so a caller takes a permit before it sends a message.
 
@@ -11,6 +11,7 @@ mod actor;
 mod admin;
 mod admission;
 mod arrival;
+pub mod background;
 mod backlog;
 pub mod cancel;
 pub mod cell;
@@ -68,6 +69,7 @@ type MostlyOne<T> = SmallVec<[T; 1]>;
 pub struct Leaders {
     router: Arc<Router>,
     pub local: LocalCells<CellLeader>,
+    pub turns: Arc<background::Turns>,
     backlog: Backlog,
     pacing: Pacing,
     release_wait: Duration,
@@ -77,7 +79,14 @@ impl Leaders {
     pub fn new(router: Arc<Router>, limits: &Limits) -> Self {
         let local = LocalCells::default();
         let (backlog, pacing) = (Backlog::new(limits, router.cells), Pacing::new(limits));
-        Self { router, local, backlog, pacing, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
+        Self {
+            router,
+            local,
+            turns: Arc::default(),
+            backlog,
+            pacing,
+            release_wait: Duration::from_millis(limits.cancel_wait_ms),
+        }
     }
 
     pub fn actor_restarts(&self) -> [(&'static str, u64); 2] {

@@ -150,7 +150,7 @@ impl<M: Machine> Cluster<M> {
         if has_state {
             let (frozen, replica) = (parent.read_cells(|cells| cells.freeze_departed(split)), group.dyn_replica());
             let stores = (&host.snapshots, &host.archive);
-            let written = write_first_snapshot(split, (raft_id, &*replica), &frozen, stores).await;
+            let written = write_first_snapshot(split, (raft_id, &*replica), Arc::new(frozen), stores).await;
             (first, state) = written.map_err(|error| format!("writing the first snapshot of {id}: {error}"))?;
         }
         let own = [notes::of_incarnation(raft_id.incarnation()), notes::of_first_cells(&split.cells)];

@@ -161,6 +161,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
+        | Command::Step
         | Command::OpenLog { .. }
         | Command::Login(_)
         | Command::By(_)
@@ -497,7 +498,7 @@ impl Asked {
             }
             // What nodes say themselves.
             let themselves = match command {
-                Command::Marker { .. } | Command::Raise { .. } => true,
+                Command::Marker { .. } | Command::Raise { .. } | Command::Step => true,
                 // The payers' calls are not the plan's, and have an oracle of their own.
                 Command::Payment(command) => is_payer(command.account()),
                 Command::CreateAccount { account, .. } if is_payer(*account) => true,

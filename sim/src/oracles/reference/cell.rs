@@ -287,9 +287,12 @@ impl Cell {
             Command::PutEvent { .. } | Command::UpdateMarket { .. } if self.format < CATALOGUE => {
                 Err(Refusal::WrongState)
             }
-            Command::CreateFirmMarket { .. } | Command::SetDelayRules { .. } if self.format < SAFEGUARDS => {
+            Command::CreateFirmMarket { .. } | Command::SetDelayRules { .. } | Command::Step
+                if self.format < SAFEGUARDS =>
+            {
                 Err(Refusal::WrongState)
             }
+            Command::Step => self.step_early(),
             Command::SetDelayRules { market, rules } => {
                 let market = self.market(*market)?;
                 match market.status {
@@ -642,8 +645,30 @@ impl Cell {
             self.told.push(Told::Settled(id, version));
             self.seal_later(id);
         } else {
-            self.due.insert((self.stamp + u64::from(self.format >= ONE_STEP_AN_ENTRY), Due::Settlement(id)));
+            self.go_on_later(Due::Settlement(id));
         }
+    }
+
+    /// The longest time between two steps of a job.
+    pub(super) fn step_pause(&self) -> u64 {
+        if self.format >= SAFEGUARDS { 100 } else { u64::from(self.format >= ONE_STEP_AN_ENTRY) }
+    }
+
+    pub(super) fn go_on_later(&mut self, step: Due) {
+        if self.format < SAFEGUARDS || self.due.iter().all(|(_, due)| *due != step) {
+            self.due.insert((self.stamp + self.step_pause(), step));
+        }
+    }
+
+    /// Filing takes steps too, but they change no answer.
+    fn step_early(&mut self) -> Result<Verdict, Refusal> {
+        let next = self.due.extract_if(.., |(_, due)| matches!(due, Due::Settlement(_) | Due::Review)).next();
+        match next {
+            Some((_, Due::Settlement(market))) => self.pay(market),
+            Some(_) => self.review_step(self.step),
+            None => {}
+        }
+        Ok(Verdict::Done)
     }
 
     // -- money --

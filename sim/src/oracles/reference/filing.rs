@@ -64,7 +64,8 @@ pub(super) fn market(naive: &Cell, real: &Real, id: MarketId) -> Result<(), Viol
         return Ok(());
     };
     let is_freed = market.is_filed() && market.orders_below(None).next().is_none();
-    let goes_on = real.files_orders() && real.next_deadline().is_some_and(|due| due <= naive.stamp.saturating_add(1));
+    let goes_on = real.files_orders()
+        && real.next_deadline().is_some_and(|due| due <= naive.stamp.saturating_add(naive.step_pause()));
     ensure!(is_freed || goes_on, "Reference", "{id} is sealed, and its filing has stopped");
     let hashed = |key: &OrderKey| Key::of_order(key.account, id, &key.reference, key.index);
     let answers = search(real, id, verdicts.keys().map(hashed))?;

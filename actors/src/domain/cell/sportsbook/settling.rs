@@ -24,17 +24,21 @@ impl Cell {
     pub(in crate::domain::cell) fn ticket_step(&mut self, ctx: &mut ApplyContext<'_>) {
         let (count, mut ids) = (self.head.accounts_per_step as usize, Vec::new());
         let (to_visit, watches) = (&mut self.sportsbook.house.to_visit, &mut self.sportsbook.tickets.watches);
+        let mut is_unfinished = false;
         while let Some(market) = to_visit.first() {
             if let Some(watch) = watches.get_mut(market) {
                 let next: Vec<_> = watch.unvisited().take(count - ids.len()).collect();
                 watch.visited = next.last().copied().or(watch.visited);
                 ids.extend(next);
                 if watch.unvisited().next().is_some() {
-                    self.head.deadlines.set(self.next_step(ctx), Deadline::TicketStep);
+                    is_unfinished = true;
                     break;
                 }
             }
             to_visit.pop_first();
+        }
+        if is_unfinished {
+            self.schedule_step(ctx, Deadline::TicketStep);
         }
         self.review_tickets(ctx, &ids);
     }

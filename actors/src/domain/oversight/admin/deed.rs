@@ -105,6 +105,7 @@ impl Deed {
             | Command::Marker { .. }
             | Command::Raise { .. }
             | Command::TrimJournal { .. }
+            | Command::Step
             | Command::OpenLog { .. }
             | Command::Login(_)
             | Command::By(_)

@@ -9,6 +9,7 @@ use utoipa::{
     openapi::{
         ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, HttpMethod, InfoBuilder, KnownFormat, LicenseBuilder,
         OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
+        extensions::ExtensionsBuilder,
         path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItem},
         request_body::RequestBodyBuilder,
         schema::{Object, ObjectBuilder, OneOfBuilder, Schema, SchemaType, Type},
@@ -117,6 +118,9 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
         operation = operation.parameter(parameter.description(Some(*about)));
     }
     operation = operation.parameter_ref(Ref::new(format!("#/components/parameters/{REQUEST_ID}")));
+    if route.access == Access::Operator {
+        operation = operation.extensions(Some(ExtensionsBuilder::new().add("x-operator", true).build()));
+    }
     if route.access == Access::Operator && route.method != Method::GET {
         operation = operation.parameter(reason());
     }

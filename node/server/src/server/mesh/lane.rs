@@ -4,6 +4,7 @@
 //! next connection.
 
 use std::{
+    net::SocketAddr,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -192,6 +193,8 @@ pub(super) struct Lane {
     generation: AtomicU64,
     up: AtomicBool,
     lost: AtomicBool,
+    /// The peer's address in the latest session.
+    address: Mutex<Option<SocketAddr>>,
     /// The mesh has dropped this lane.
     is_shut: AtomicBool,
     #[cfg(test)]
@@ -226,6 +229,7 @@ impl Lane {
             generation: AtomicU64::new(0),
             up: AtomicBool::new(false),
             lost: AtomicBool::new(false),
+            address: Mutex::new(None),
             is_shut: AtomicBool::new(false),
             #[cfg(test)]
             came_up: tokio::sync::Notify::new(),
@@ -247,6 +251,10 @@ impl Lane {
 
     pub fn is_up(&self) -> bool {
         self.up.load(Ordering::Acquire)
+    }
+
+    pub fn address(&self) -> Option<SocketAddr> {
+        self.address.lock().unwrap_or_else(PoisonError::into_inner).filter(|_| self.is_up())
     }
 
     /// Whether the last session ended without an orderly shutdown.
@@ -327,6 +335,7 @@ impl Lane {
             }
         })
         .abort_handle();
+        *self.address.lock().unwrap_or_else(PoisonError::into_inner) = Some(connection.remote_address());
         *slot = Some(Session { generation, life, connection, task });
         self.up.store(true, Ordering::Release);
         #[cfg(test)]

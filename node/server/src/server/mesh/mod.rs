@@ -7,13 +7,15 @@
 //!
 //! A peer is identified by its certificate from the cluster's CA. The mesh never interprets frames.
 //!
-//! See [`peers`] for the set of peers, [`lane`] for sessions, [`queue`] for send queues, [`frames`] for the wire format and [`tls`] for QUIC tuning.
+//! See [`peers`] for the set of peers, [`lane`] for sessions, [`queue`] for send queues, [`frames`] for the wire
+//! format, [`pulse`] for signs of life and [`tls`] for QUIC tuning.
 
 mod accept;
 mod dial;
 mod frames;
 mod lane;
 mod peers;
+mod pulse;
 mod queue;
 mod resolve;
 mod tls;
@@ -34,13 +36,16 @@ use stakehold_raft::{
 };
 use tokio::sync::mpsc;
 
-use self::lane::{Lane, LaneKind};
 #[doc(hidden)]
 pub use self::resolve::supports_family;
 pub(crate) use self::tls::ALPN_ADMISSION;
 pub use self::{
     lane::CloseCode,
     tls::{ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH},
+};
+use self::{
+    lane::{Lane, LaneKind},
+    pulse::PulseListener,
 };
 pub use crate::config::mesh::Limits;
 use crate::identity::{
@@ -97,6 +102,7 @@ pub struct Mesh {
     config: MeshConfig,
     credentials: Credentials,
     endpoint: Endpoint,
+    pulses: Arc<PulseListener>,
     started: OnceLock<peers::Started>,
     peers: RwLock<BTreeMap<NodeId, peers::Peer>>,
     /// The front end for each client ALPN.
@@ -125,7 +131,10 @@ impl Mesh {
         let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER);
         let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, SOCKET_BUFFER);
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(failed)?;
-        Self::from_socket(socket, config, credentials)
+        let mesh = Self::from_socket(socket, config, credentials)?;
+        let alive = Arc::downgrade(&mesh);
+        pulse::send(mesh.config.node, address, move || Some(alive.upgrade()?.peer_addresses())).map_err(failed)?;
+        Ok(mesh)
     }
 
     /// Like [`bind`](Self::bind), on an existing socket.
@@ -149,10 +158,12 @@ impl Mesh {
     ) -> Result<Arc<Self>, MeshError> {
         let server = tls::server(&credentials)?;
         let endpoint = tls::endpoint(&credentials, config.life);
-        let endpoint = Endpoint::new_with_abstract_socket(endpoint, Some(server), socket, Arc::new(TokioRuntime))
-            .map_err(|error| MeshError::Bind { address: config.listen, error })?;
+        let pulses = Arc::new(PulseListener::new(socket));
+        let endpoint =
+            Endpoint::new_with_abstract_socket(endpoint, Some(server), pulses.clone(), Arc::new(TokioRuntime))
+                .map_err(|error| MeshError::Bind { address: config.listen, error })?;
         let (started, peers, clients) = Default::default();
-        Ok(Arc::new(Self { config, credentials, endpoint, started, peers, clients }))
+        Ok(Arc::new(Self { config, credentials, endpoint, pulses, started, peers, clients }))
     }
 
     /// The bound address, with the actual port if 0 was requested.
@@ -225,6 +236,11 @@ impl Mesh {
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 
+    fn peer_addresses(&self) -> Vec<SocketAddr> {
+        let peers = self.peers.read().unwrap_or_else(PoisonError::into_inner);
+        peers.values().filter_map(|peer| peer.lane(LaneKind::Main).address()).collect()
+    }
+
     fn lane(&self, peer: NodeId, kind: LaneKind) -> Option<Arc<Lane>> {
         Some(self.peers.read().unwrap_or_else(PoisonError::into_inner).get(&peer)?.lane(kind).clone())
     }
@@ -237,6 +253,10 @@ impl Transport for Mesh {
 
     fn connected(&self, to: NodeId) -> bool {
         self.lane(to, LaneKind::Main).is_some_and(|lane| lane.is_up())
+    }
+
+    fn seems_dead(&self, peer: NodeId) -> bool {
+        self.pulses.has_stopped(peer)
     }
 
     fn largest(&self) -> usize {

@@ -24,6 +24,8 @@ pub enum ModeArg {
     Failover,
     /// Measure the nodes' memory after rounds of betting and settling. Needs --embedded.
     Memory,
+    /// Measure how much one account slows the others with each operation. Needs --embedded.
+    Neighbour,
 }
 
 /// Measure a cluster's throughput, latency and resource use per bet.
@@ -57,8 +59,9 @@ pub struct BenchArgs {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=200))]
     pub batch: u32,
     /// Number of funded accounts that bet. With --mode api the default is 200 and the maximum 10000; with --mode
-    /// memory the default is 100.
+    /// memory the default is 100, and with --mode neighbour 10000.
     #[arg(default_value_if("mode", "api", "200"), default_value_if("mode", "memory", "100"))]
+    #[arg(default_value_if("mode", "neighbour", "10000"))]
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..WALLETS_SPAN))]
     pub wallets: u64,
     /// Number of open markets to bet on. With --mode memory: markets per round, by default 10.
@@ -70,7 +73,8 @@ pub struct BenchArgs {
     #[arg(default_value_if("mode", "surge", "512"))]
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub clients: u32,
-    /// Length of the measurement, such as 20s, 500ms or 2m.
+    /// Length of the measurement, such as 20s, 500ms or 2m. With --mode neighbour: of each operation, by default 2s.
+    #[arg(default_value_if("mode", "neighbour", "2s"))]
     #[arg(long, value_name = "TIME", default_value = "20s", value_parser = nonzero_duration)]
     pub duration: Duration,
     /// Time to run the same load before measuring, to populate the books.
@@ -103,7 +107,7 @@ pub(super) struct BenchOptions {
     #[arg(long, value_name = "N")]
     pub groups: Option<u16>,
     /// Bets per second, in an open loop. Up to 32 rates are measured in turn. The default is a closed loop; with --mode
-    /// settle or failover it is 1000, and with --mode feed 100.
+    /// settle, failover or neighbour it is 1000, and with --mode feed 100.
     #[arg(long, value_name = "N,...", value_delimiter = ',')]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub rate: Vec<u32>,
@@ -128,6 +132,7 @@ pub(super) struct BenchOptions {
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub max_rate: Option<u32>,
     /// Bets in each market that is settled. The default is 1000000 with --mode settle and 10000 with --mode memory.
+    /// With --mode neighbour: bets in the largest market, by default 100000.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     pub bets: Option<u64>,
     /// With --mode memory: rounds of betting and settling. The default is 10.
@@ -136,6 +141,9 @@ pub(super) struct BenchOptions {
     /// With --mode feed: followers of the market, each on its own connection. The default is 1000.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=20_000))]
     pub followers: Option<u32>,
+    /// With --mode neighbour: only these operations, by their `operationId` in /openapi.json.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    pub operations: Vec<String>,
     /// Do not ask before using the cluster that STAKEHOLD_URL names.
     #[arg(long, short)]
     pub yes: bool,

@@ -6,13 +6,14 @@ use clap::{ArgMatches, Args, FromArgMatches, error::ErrorKind, parser::ValueSour
 
 use super::args::{
     BenchArgs, BenchOptions,
-    ModeArg::{self, Api, Failover, Feed, Http, Memory, Quic, Settle, Surge},
+    ModeArg::{self, Api, Failover, Feed, Http, Memory, Neighbour, Quic, Settle, Surge},
     Protocol, TokensArg,
 };
 use crate::tools::bench::{
     exchange_api::WALLETS_MAX,
     modes::{check_length, settle, surge},
     tokens::REVOCABLE_MAX,
+    workload::WALLETS_SPAN,
 };
 
 const RATES_MAX: usize = 32;
@@ -24,15 +25,16 @@ const MEMORY_BETS_MAX: u64 = 100_000_000;
 /// Flags that only some modes take.
 const FLAGS: &[(&[&str], &[ModeArg])] = &[
     (&["batch", "in_flight", "to_leader"], &[Http, Quic, Api, Surge, Settle, Failover]),
-    (&["wallets", "markets"], &[Http, Quic, Api, Surge, Settle, Failover, Memory]),
-    (&["duration", "warm_up"], &[Http, Quic, Api, Feed, Surge, Settle, Failover]),
+    (&["wallets", "markets"], &[Http, Quic, Api, Surge, Settle, Failover, Memory, Neighbour]),
+    (&["duration", "warm_up"], &[Http, Quic, Api, Feed, Surge, Settle, Failover, Neighbour]),
     (&["clients"], &[Http, Quic, Api, Surge]),
-    (&["rate"], &[Http, Quic, Api, Feed, Settle, Failover]),
+    (&["rate"], &[Http, Quic, Api, Feed, Settle, Failover, Neighbour]),
     (&["tokens"], &[Http, Quic, Surge, Settle, Failover]),
     (&["plot"], &[Http, Quic, Api]),
     (&["protocol"], &[Surge, Settle]),
     (&["max_rate"], &[Surge]),
-    (&["bets"], &[Settle, Memory]),
+    (&["bets"], &[Settle, Memory, Neighbour]),
+    (&["operations"], &[Neighbour]),
     (&["rounds"], &[Memory]),
     (&["followers"], &[Feed]),
 ];
@@ -55,7 +57,7 @@ impl BenchCommand {
 
     pub(super) fn protocol(&self) -> Protocol {
         self.options.protocol.unwrap_or(match self.args.mode {
-            Http | Settle | Failover => Protocol::Http,
+            Http | Settle | Failover | Neighbour => Protocol::Http,
             Quic | Feed | Surge | Memory => Protocol::Quic,
             Api => Protocol::Api,
         })
@@ -64,7 +66,7 @@ impl BenchCommand {
     pub(super) fn is_open_loop(&self) -> bool {
         match self.args.mode {
             Http | Quic | Api => !self.options.rate.is_empty(),
-            Surge | Settle | Failover => true,
+            Surge | Settle | Failover | Neighbour => true,
             Feed | Memory => false,
         }
     }
@@ -79,7 +81,11 @@ impl BenchCommand {
     }
 
     pub(super) fn bets(&self) -> u64 {
-        self.options.bets.unwrap_or(if self.args.mode == Memory { 10_000 } else { 1_000_000 })
+        self.options.bets.unwrap_or(match self.args.mode {
+            Memory => 10_000,
+            Neighbour => 100_000,
+            _ => 1_000_000,
+        })
     }
 
     pub(super) fn rounds(&self) -> u32 {
@@ -95,7 +101,10 @@ impl BenchCommand {
             }
         }
         let rates = options.rate.len();
-        refuse(matches!(args.mode, Failover | Memory) && !args.embedded, format!("--mode {mode} needs --embedded."))?;
+        refuse(
+            matches!(args.mode, Failover | Memory | Neighbour) && !args.embedded,
+            format!("--mode {mode} needs --embedded."),
+        )?;
         refuse(options.groups.is_some() && !args.embedded, "--groups needs --embedded.")?;
         refuse(rates > 0 && is_given("clients"), "With --rate there are no --clients; use --in-flight.")?;
         refuse(options.in_flight.is_some() && !self.is_open_loop(), "--in-flight needs --rate; use --clients.")?;
@@ -134,6 +143,8 @@ impl BenchCommand {
             Surge => self.options.max_rate.map(surge::total_rate).map_or(Ok(()), check),
             Settle => check_length(self.rate(), batch, settle::length_max(duration).max(warm_up)),
             Failover => check(self.rate()),
+            // The neighbour takes one more account.
+            Neighbour => refuse(wallets + 1 >= WALLETS_SPAN, "--mode neighbour needs fewer --wallets."),
             Memory => {
                 let markets = u64::from(self.rounds()) * u64::from(markets);
                 refuse(
@@ -198,6 +209,7 @@ mod tests {
             ("--max-rate 5", "--max-rate does not apply to --mode http, only to surge."),
             ("--mode failover", "needs --embedded"),
             ("--mode memory", "needs --embedded"),
+            ("--mode neighbour", "needs --embedded"),
             ("--groups 1", "needs --embedded"),
             ("--rate 5 --clients 2", "use --in-flight"),
             ("--in-flight 2", "needs --rate"),

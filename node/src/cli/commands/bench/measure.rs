@@ -18,7 +18,7 @@ use crate::{
         exchange_api::Access,
         feed,
         load::{Load, OpenLoop, Pace},
-        modes::{Bench, failover, memory, settle, surge, throughput},
+        modes::{Bench, failover, memory, neighbour, settle, surge, throughput},
         run::Progress,
         setup::set_up_with_progress,
         transport::{Transport, Wire},
@@ -99,6 +99,11 @@ impl Run<'_> {
             ModeArg::Failover => {
                 let bench = self.set_up(markets).await?;
                 Outcome::Failover(failover::run(&bench, open, |node| site.kill(node)).await?.into())
+            }
+            ModeArg::Neighbour => {
+                let options =
+                    neighbour::Options { open, bets: command.bets(), operations: &command.options.operations };
+                Outcome::Neighbour(neighbour::run(&self.set_up(markets).await?, &site.target, options).await?.into())
             }
             ModeArg::Memory => {
                 let nodes = HttpClient::for_each_node(std::slice::from_ref(&site.target))?;

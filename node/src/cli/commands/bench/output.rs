@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::tools::bench::{
     feed,
-    modes::{failover, memory, settle, surge, throughput::Measurement},
+    modes::{failover, memory, neighbour, settle, surge, throughput::Measurement},
     plot::Plot,
 };
 
@@ -28,6 +28,7 @@ pub(super) enum Outcome {
     Settle(Box<settle::Report>),
     Failover(Box<failover::Report>),
     Memory(memory::Report),
+    Neighbour(Box<neighbour::Report>),
 }
 
 /// What the defaults came to.
@@ -49,6 +50,7 @@ impl Output {
             Outcome::Settle(report) => report.checks.verdict(),
             Outcome::Failover(report) => report.verdict(),
             Outcome::Memory(report) => report.checks.verdict(),
+            Outcome::Neighbour(report) => report.checks.verdict(),
         }
     }
 
@@ -69,6 +71,7 @@ impl fmt::Display for Output {
             Outcome::Settle(report) => writeln!(f, "{report}"),
             Outcome::Failover(report) => writeln!(f, "{report}"),
             Outcome::Memory(report) => writeln!(f, "{report}"),
+            Outcome::Neighbour(report) => writeln!(f, "{report}"),
         }?;
         let Conditions { protocol, tokens, to_leader, groups } = self.conditions;
         let route = if to_leader { "the market's leader" } else { "any node" };

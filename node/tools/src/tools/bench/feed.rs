@@ -4,6 +4,7 @@
 //! read the delta. It is thus an upper bound of the commit-to-socket latency, provided that the two clocks agree.
 
 use std::{
+    collections::VecDeque,
     fmt,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -31,6 +32,7 @@ use crate::{
 };
 
 const WALLETS: u64 = 100;
+const HEADS_KEPT: usize = 32;
 /// Bets in flight, and connections being opened. Stays below a listener's backlog.
 const IN_FLIGHT: usize = 64;
 /// A delta that has not arrived this long after the last bet is missed.
@@ -133,20 +135,14 @@ async fn subscribe(
 }
 
 async fn follow(follower: usize, mut reader: Reader, shared: Arc<Mutex<Tally>>) {
-    /// Skips the levels and trades without allocating.
-    #[derive(Deserialize)]
-    struct Head {
-        sequence: u64,
-        #[serde(default)]
-        at: u64,
-    }
     let clock = SystemClock::default();
     while let Ok(message) = reader.next().await {
         if message.name == "delta" || message.name == "image" {
-            let Ok(Head { sequence, at }) = rest::read(&message.data) else { break };
+            let mut tally = lock(&shared);
+            let Some(Head { sequence, at }) = tally.head(&message.data) else { break };
             // The clock rounds down, so the extra millisecond keeps this an upper bound.
             let latency_ms = (message.name == "delta").then(|| clock.now_ms().saturating_sub(at) + 1);
-            lock(&shared).record(follower, sequence, latency_ms);
+            tally.record(follower, sequence, latency_ms);
         }
     }
     lock(&shared).positions[follower] = None;
@@ -185,6 +181,14 @@ async fn drain(exchange: &dyn Exchange, market: MarketId, shared: &Mutex<Tally>)
     }
 }
 
+/// A delta or an image without its levels and trades.
+#[derive(Clone, Copy, Deserialize)]
+struct Head {
+    sequence: u64,
+    #[serde(default)]
+    at: u64,
+}
+
 /// What the followers have read.
 struct Tally {
     /// The sequence number at the end of the warm-up.
@@ -192,6 +196,8 @@ struct Tally {
     /// Each follower's latest sequence number, or `None` once its feed has ended.
     positions: Vec<Option<u64>>,
     latency_ms: Histogram<u64>,
+    /// The latest messages, newest first.
+    heads: VecDeque<(Vec<u8>, Head)>,
 }
 
 fn lock(shared: &Mutex<Tally>) -> MutexGuard<'_, Tally> {
@@ -201,7 +207,18 @@ fn lock(shared: &Mutex<Tally>) -> MutexGuard<'_, Tally> {
 impl Tally {
     fn new(followers: usize) -> Self {
         let latency_ms = Histogram::new_with_bounds(1, 600_000, 3).expect("bounds and digits are constants");
-        Self { measured_after: u64::MAX, positions: vec![Some(0); followers], latency_ms }
+        Self { measured_after: u64::MAX, positions: vec![Some(0); followers], latency_ms, heads: VecDeque::new() }
+    }
+
+    /// Parses a message once for all followers. Otherwise this thread's own queue would be most of the latency.
+    fn head(&mut self, data: &[u8]) -> Option<Head> {
+        if let Some((_, head)) = self.heads.iter().find(|(known, _)| known == data) {
+            return Some(*head);
+        }
+        let head = rest::read(data).ok()?;
+        self.heads.truncate(HEADS_KEPT - 1);
+        self.heads.push_front((data.to_vec(), head));
+        Some(head)
     }
 
     /// An image has no latency.

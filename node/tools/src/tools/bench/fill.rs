@@ -62,7 +62,7 @@ impl<'a> FilledMarket<'a> {
         Ok(Self { answers, ..filled })
     }
 
-    fn market(&self) -> MarketId {
+    pub fn market(&self) -> MarketId {
         self.workload.markets[0]
     }
 

@@ -101,7 +101,7 @@ pub async fn set_up_with_progress(
         .await
 }
 
-async fn fund_wallet(exchange: &dyn Exchange, workload: &Workload, n: u64) -> Result<(), ClientError> {
+pub(super) async fn fund_wallet(exchange: &dyn Exchange, workload: &Workload, n: u64) -> Result<(), ClientError> {
     let account = workload.account(n);
     let create = Request::CreateAccount { account, name: format!("bench {n}") };
     insist(exchange, create).await.map_err(|error| explain_taken(account, error))?;

@@ -344,7 +344,7 @@ impl Cell {
         self.book.to_review.extend(now.iter().map(|(market, id)| (*market, Some(*id))));
         self.book.to_review.retain(|market, _| later.first().is_some_and(|(next, _)| market >= next));
         if !later.is_empty() {
-            self.due.insert((self.stamp + 1, Due::Review));
+            self.go_on_later(Due::Review);
         }
         self.review(&now.iter().map(|(_, id)| *id).collect::<Vec<_>>());
     }

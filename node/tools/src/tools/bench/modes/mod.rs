@@ -3,6 +3,7 @@
 mod cancels;
 pub mod failover;
 pub mod memory;
+pub mod neighbour;
 pub mod settle;
 pub mod surge;
 pub mod throughput;
