@@ -49,8 +49,8 @@ impl Cell {
         })
     }
 
-    /// The earliest time for the next step of a long job. A deadline at the current stamp would fire before each of an entry's
-    /// hundreds of items, so the whole job would run in one apply and stall the node.
+    /// The earliest time for the next step of a long job. A deadline at the current stamp would fire before each of an
+    /// entry's hundreds of items, so the whole job would run in one apply and stall the node.
     pub(super) fn next_step(&self, ctx: &ApplyContext<'_>) -> Stamp {
         let later = self.format >= format::ONE_STEP_AN_ENTRY;
         ctx.stamp.saturating_add(Stamp::from(later))

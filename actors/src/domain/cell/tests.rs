@@ -294,6 +294,34 @@ fn an_entry_takes_one_step_however_many_items_it_has() {
 }
 
 #[test]
+fn a_settlement_steps_when_its_leader_says_so_or_after_a_pause() {
+    let mut cell = Cell::with_settlement_step(CellId(0), Cells::new(1).unwrap(), 2);
+    assert_eq!(run(&mut cell, Command::Step), Verdict::Refused(Refusal::WrongState));
+    run(&mut cell, Command::Raise { format: format::BOUNDED_WORK });
+    let m = market(&mut cell, "m", definition(1));
+    let accounts: Vec<AccountId> = (1..=7).map(|n| account(&mut cell, n, 100)).collect();
+    for u in &accounts {
+        let command = fund(&cell, order(*u, m, Side::Back, 60, u), 60);
+        run(&mut cell, command);
+    }
+    let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
+    let other = || Command::Heartbeat { account: AccountId(1), timeout_ms: 0 };
+    run(&mut cell, settle);
+    for (ms, command, expected) in [
+        (0, other(), 2),
+        (99, other(), 2),
+        (100, other(), 4),
+        (101, Command::Step, 6),
+        (200, other(), 6),
+        (201, other(), 7),
+    ] {
+        apply(&mut cell, NOW + ms, command);
+        let paid = accounts.iter().filter(|u| cell.account_view(**u).unwrap().available == Minor(100)).count();
+        assert_eq!(paid, expected, "after {ms} ms");
+    }
+}
+
+#[test]
 fn a_total_loss_gets_a_settlement_line() {
     let mut cell = single_cell();
     let m = market(&mut cell, "m", definition(1));

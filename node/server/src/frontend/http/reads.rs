@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::{
-    api::{ApiError, OrdersPage, Request, Response},
+    api::{ApiError, Details, OrdersPage, Request, Response},
     domain::{
         filters::MarketFilter,
         market_data::DepthView,
-        types::{AccountId, EventId, MarketId, OrderId, Refusal},
+        types::{AccountId, EventId, MarketId, OrderId, OrderView, Refusal},
     },
 };
 
@@ -30,6 +30,8 @@ use crate::{
     },
 };
 
+const ORDERS_AT_ONCE: usize = 1_000;
+
 fn reply(response: Response) -> Reply {
     Reply::encoded(200, json::encode(response))
 }
@@ -43,8 +45,27 @@ pub(super) async fn list_orders(context: &mut RequestContext<'_>, input: &Input<
     let account = input.acting(query.get("account").map(AccountId))?;
     let (market, after) = (query.get("market").map(MarketId), query.get("after").map(OrderId));
     let orders = Orders::of(account, market, query.flag("open")).from(after, limit);
-    let (response, details) = context.list_orders(orders).await?;
-    Ok(Reply::encoded(200, json::encode_detailed(response, details)))
+    match context.list_orders(orders).await? {
+        (Response::Orders(orders), details) => Ok(Reply::encoded(200, encode_orders(orders, details).await)),
+        (other, _) => Err(unexpected(&other)),
+    }
+}
+
+/// Yields to other tasks, because the list has no bound.
+async fn encode_orders(orders: Vec<OrderView>, mut details: Details) -> Vec<u8> {
+    let mut body = br#"{"orders":["#.to_vec();
+    for (n, view) in orders.into_iter().enumerate() {
+        if n > 0 {
+            body.push(b',');
+            if n.is_multiple_of(ORDERS_AT_ONCE) {
+                tokio::task::yield_now().await;
+            }
+        }
+        let facts = details.orders.remove(&view.order).unwrap_or_default();
+        body.extend(json::bytes(&json::orders::Order::new(facts, view)));
+    }
+    body.extend(b"]}");
+    body
 }
 
 /// Without parameters, the list is unpaged and comes from the request that nodes of every release know.

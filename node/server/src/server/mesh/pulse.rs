@@ -113,3 +113,31 @@ impl AsyncUdpSocket for PulseListener {
         self.socket.may_fragment()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{future::poll_fn, net::Ipv4Addr};
+
+    use quinn::{Runtime, TokioRuntime};
+    use tokio::time::{advance, pause};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_a_peer_that_was_heard_and_fell_silent_lately_has_stopped() {
+        let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let listener = PulseListener::new(TokioRuntime.wrap_udp_socket(socket).unwrap());
+        let (address, peer) = (listener.local_addr().unwrap(), NodeId(258));
+        let once = Mutex::new(Some(vec![address]));
+        send(peer, address, move || once.lock().unwrap().take()).unwrap();
+        let (mut buffer, mut meta) = ([0; 64], [RecvMeta::default()]);
+        poll_fn(|cx| listener.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut meta)).await.unwrap();
+        pause();
+        // Leaves out the real time that has passed.
+        *listener.heard().get_mut(&peer).unwrap() = Instant::now();
+        for (ms, has_stopped) in [(299, false), (1, true), (4_699, true), (1, false)] {
+            advance(Duration::from_millis(ms)).await;
+            assert_eq!((listener.has_stopped(peer), listener.has_stopped(NodeId(1))), (has_stopped, false));
+        }
+    }
+}

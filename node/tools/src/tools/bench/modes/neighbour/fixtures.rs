@@ -66,8 +66,9 @@ impl Fixtures {
         let (staff, own) = (Operator { client: operator, calls: AtomicU64::new(0) }, (bets / 10).clamp(1, RESTING_MAX));
         let copies = |order: Value| vec![order; own as usize];
 
+        let matching = vec![order(2, "BACK", 101); own.div_ceil(8) as usize];
         let first = staff.place(account, large, vec![far_order()]).await?;
-        staff.place(account, large, [copies(order(2, "BACK", 101)), copies(far_order())].concat()).await?;
+        staff.place(account, large, [matching, copies(far_order())].concat()).await?;
         let entered = workload.markets.iter().map(|market| staff.place(account, market.0, vec![far_order()]));
         stream::iter(entered).buffer_unordered(IN_FLIGHT).try_collect::<Vec<_>>().await?;
 

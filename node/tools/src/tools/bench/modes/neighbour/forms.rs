@@ -12,6 +12,8 @@ use crate::client::ClientError;
 
 /// These empty or close the account, so they come last, in this order.
 const LAST: [&str; 3] = ["cancel_all", "time_out", "exclude"];
+/// These can fill a market up to the limit of resting orders, so each gets one of its own.
+const LEAVE_ORDERS: [&str; 5] = ["cancel", "cancel_order", "amend_orders", "replace", "replace_orders"];
 
 /// An operation that needs neither the operator's token nor staff.
 #[derive(Debug)]
@@ -72,9 +74,12 @@ pub(super) fn dearest(route: &Route, fixtures: &Fixtures) -> Result<Form, Client
         "starting_prices" => auction,
         "cleared_market" | "cleared_orders" => settled,
         "odds" => fixtures.offered[0],
-        _ => large,
+        name => match LEAVE_ORDERS.iter().position(|other| *other == name) {
+            Some(n) => fixtures.followed[n % fixtures.followed.len()],
+            None => large,
+        },
     };
-    let body = body(route, fixtures)?;
+    let body = body(route, market, fixtures)?;
     let value = |part: &str| match part {
         "{account}" => account.to_string(),
         "{market}" => market.to_string(),
@@ -107,10 +112,10 @@ fn query(name: &str, fixtures: &Fixtures) -> String {
     }
 }
 
-fn body(route: &Route, fixtures: &Fixtures) -> Result<Body, ClientError> {
+fn body(route: &Route, market: u64, fixtures: &Fixtures) -> Result<Body, ClientError> {
     let on_new_orders = |count, make| {
         let orders = json!({ "orders": vec![far_order(); count] }).to_string().into();
-        Ok(Body::OnNewOrders { place: (format!("/v1/markets/{}/orders", fixtures.large), orders), make })
+        Ok(Body::OnNewOrders { place: (format!("/v1/markets/{market}/orders"), orders), make })
     };
     fn each(ids: &[u64], item: fn(u64) -> Value) -> Option<Value> {
         Some(json!({ "orders": ids.iter().copied().map(item).collect::<Vec<_>>() }))
