@@ -590,7 +590,8 @@ impl Run {
         while !quiet && self.violation.is_none() {
             (quiet, rounds) = (true, rounds + 1);
             // Settlements and filing go on only when time does.
-            self.now += 1;
+            let has_steps = all.iter().any(|id| self.world.books.cell(*id).has_steps());
+            self.now += if has_steps { 100 } else { 1 };
             if rounds > ROUNDS {
                 return self.violate(Violation::new("L1", format!("no rest after {ROUNDS} rounds without a fault")));
             }

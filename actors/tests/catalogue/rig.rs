@@ -111,8 +111,14 @@ impl Rig {
 
     /// Finishes settlement and archiving.
     pub fn drain(&mut self) {
-        while self.cell().next_deadline().is_some_and(|due| due <= self.now + 1) {
-            self.tick();
+        loop {
+            if self.cell().next_deadline().is_some_and(|due| due <= self.now + 1) {
+                self.tick();
+            } else if self.cell().has_steps() {
+                self.commit(Item::Command(Command::Step));
+            } else {
+                return;
+            }
         }
     }
 

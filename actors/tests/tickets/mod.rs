@@ -125,7 +125,7 @@ fn a_result_for_100_000_tickets_is_one_message_per_cell_and_is_paid_in_steps() {
     cells.delivered = 0;
     cells.settle(market, 1);
     assert_eq!(open(&cells), 99_000, "each cell has taken one step");
-    (0..99).for_each(|_| cells.pass(1));
+    (0..99).for_each(|_| cells.pass(100));
     assert_eq!((open(&cells), cells.delivered, cells.risk(market)), (0, 2, 0));
     assert_eq!(cells.all.iter().map(|cell| cell.house_totals().result).sum::<i128>(), -10_000_000);
 }

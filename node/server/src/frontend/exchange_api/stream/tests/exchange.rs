@@ -106,6 +106,9 @@ impl Exchange {
         while self.cell(Cell::next_deadline).is_some_and(|due| due <= self.clock.now_ms() + 1) {
             self.commit(Item::Tick);
         }
+        while self.cell(Cell::has_steps) {
+            self.commit(Item::Command(Command::Step));
+        }
         verdict
     }
 
