@@ -41,7 +41,7 @@ pub struct Limits {
     /// orders. 0 is no limit.
     #[doc(hidden)]
     pub account_work_ms: u32,
-    /// Resting orders in one market from which an account can place no more. 0 is no limit.
+    /// Resting orders in one market from which an account can place no more, or twice as many in a cell. 0 is no limit.
     #[doc(hidden)]
     pub resting_orders: usize,
 }

@@ -105,6 +105,22 @@ async fn an_account_with_many_resting_orders_can_only_repeat_and_cancel() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_account_with_many_resting_orders_in_a_cell_can_place_only_a_few_in_each_market() {
+    let cluster = Cluster::limited(3, 1, None, Limits { resting_orders: 20, ..Limits::default() }).await;
+    cluster.raise().await;
+    let markets = [market(&cluster, 1).await, market(&cluster, 2).await, market(&cluster, 3).await];
+    let ada = account(&cluster, 1, 100_000).await;
+    let backs = async |n: usize, name, count| {
+        bet(&cluster, (ada, markets[n]), name, vec![order(1, Side::Back, 300, 200); count]).await.is_ok()
+    };
+    assert_eq!([backs(0, "a", 20).await, backs(1, "b", 20).await], [true; 2]);
+    assert_eq!([backs(2, "c", 16).await, backs(2, "d", 15).await, backs(2, "e", 1).await], [false, true, false]);
+    let cancel = Request::CancelAll { account: ada, market: Some(markets[0]) };
+    cluster.call_as(Principal::Account(ada), 2, cancel).await.unwrap();
+    assert!(backs(2, "e", 1).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn projected_starting_prices_follow_every_change() {
     let cluster = limited(Limits::default()).await;
     let (market, ada) = (product(&cluster, 2, false).await, account(&cluster, 1, 100_000).await);

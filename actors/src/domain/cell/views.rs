@@ -66,6 +66,11 @@ impl Cell {
         self.wallets.iter().map(|(account, _)| account)
     }
 
+    /// The number of the account's orders in all books.
+    pub(crate) fn resting_count(&self, account: AccountId) -> usize {
+        self.markets.live_after(None).filter_map(|id| self.market(id)).map(|market| market.resting_count(account)).sum()
+    }
+
     /// Accounts that one settlement step pays.
     pub fn accounts_per_step(&self) -> u32 {
         self.head.accounts_per_step

@@ -35,6 +35,7 @@ mod payments;
 mod rejected_fundings;
 mod reply;
 pub mod requests;
+mod resting;
 mod sequencer;
 mod sportsbook;
 mod supervisor;
@@ -72,6 +73,7 @@ pub struct Leaders {
     pub turns: Arc<background::Turns>,
     backlog: Backlog,
     pacing: Pacing,
+    resting: resting::RestingLimit,
     release_wait: Duration,
 }
 
@@ -85,6 +87,7 @@ impl Leaders {
             turns: Arc::default(),
             backlog,
             pacing,
+            resting: resting::RestingLimit::new(limits.resting_orders),
             release_wait: Duration::from_millis(limits.cancel_wait_ms),
         }
     }

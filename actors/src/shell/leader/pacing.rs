@@ -10,7 +10,7 @@ use super::{MostlyOne, in_flight::OrderResult};
 use crate::{
     api::ApiError,
     domain::{
-        cell::{Cell, views::Needed},
+        cell::Cell,
         command::{Action, Instruction},
         types::{AccountId, Refusal},
     },
@@ -23,11 +23,9 @@ const WORK_PER_MAKER: Duration = Duration::from_nanos(200);
 const MAKERS_FREE: usize = 512;
 /// A call that would wait longer for its first turn is refused, since waiting orders hold capacity.
 const WAIT_MAX: Duration = Duration::from_millis(250);
-const CROWDED: ApiError = ApiError::Busy { retry_after_ms: 1_000 };
 
 pub struct Pacing {
     ledgers: Option<Arc<Ledgers>>,
-    resting_orders: usize,
 }
 
 struct Ledgers {
@@ -64,17 +62,7 @@ impl Pacing {
     pub fn new(limits: &Limits) -> Self {
         let debts = || Debts::new(limits.account_work_ms);
         let ledgers = debts().zip(debts()).map(|(booked, begun)| Arc::new(Ledgers { booked, begun }));
-        Self { ledgers, resting_orders: limits.resting_orders }
-    }
-
-    /// Refuses new orders of an account with too many resting ones, which one cancel-all would remove in one entry.
-    pub fn check_resting(&self, cell: &Cell, first: &Instruction) -> Result<(), ApiError> {
-        let resting = || cell.market(first.market()).map_or(0, |market| market.resting_count(first.account()));
-        let is_refused = self.resting_orders > 0
-            && matches!(first.action(), Action::Place(_) | Action::Batch(_))
-            && resting() >= self.resting_orders
-            && matches!(cell.needed(first), Needed::Funds(_));
-        if is_refused { Err(CROWDED) } else { Ok(()) }
+        Self { ledgers }
     }
 
     /// Books the work of one call, and returns the turn of each instruction that needs one. The list may be empty.

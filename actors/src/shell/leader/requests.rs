@@ -111,9 +111,9 @@ fn submit<'a>(
         Some(leaders.backlog.admit(orders, others)?)
     };
     let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
-    let turns = match (call.principal, instructions.first()) {
-        (Principal::Account(account), Some(first)) => replica.read(|cell| {
-            leaders.pacing.check_resting(cell, first)?;
+    let turns = match call.principal {
+        Principal::Account(account) => replica.read(|cell| {
+            leaders.resting.check(cell, &instructions)?;
             leaders.pacing.turns(cell, account, &instructions)
         })?,
         _ => MostlyOne::new(),

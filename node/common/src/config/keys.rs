@@ -143,7 +143,7 @@ pub const KEYS: &[Key] = &[
         "limits.resting_orders",
         Kind::Integer { min: 0, max: 1_000_000_000 },
         "0",
-        "Resting orders in one market from which an account can place no more; 0 is no limit",
+        "Resting orders in one market (twice as many in one cell) from which an account can place no more; 0 is no limit",
     ),
     count("limits.account_feeds", "4096", "Maximum open feeds per account; more get 429"),
     bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; must be equal on all nodes"),
