@@ -44,6 +44,7 @@ mod tests;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub(crate) use self::plan_size::Assumed;
 use self::{
     accounts::Accounts,
     chunks::Chunks,

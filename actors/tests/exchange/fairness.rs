@@ -69,10 +69,7 @@ async fn orders_that_need_large_plans_are_paced_for_their_account_alone() {
         sleep(Duration::from_millis(50)).await;
         let again = bet(&cluster, (greedy, market), "again", vec![unfillable.clone()]).await;
         assert!(matches!(again, Err(ApiError::Busy { retry_after_ms: 1_000.. })), "{again:?}");
-        assert_eq!(
-            bet(&cluster, (greedy, market), "rests", vec![order(1, Side::Back, 1_000, 200)]).await,
-            Ok(vec![None])
-        );
+        assert_eq!(bet(&cluster, (greedy, market), "lays", vec![order(2, Side::Lay, 101, 200)]).await, Ok(vec![None]));
         assert_eq!(bet(&cluster, (other, market), "takes", vec![order(1, Side::Back, 101, 200)]).await, Ok(vec![None]));
         began.elapsed()
     };
@@ -84,6 +81,56 @@ async fn orders_that_need_large_plans_are_paced_for_their_account_alone() {
     assert_eq!(refusals, Ok(vec![Some(Refusal::InsufficientFunds); 100]));
     assert!(began.elapsed() < dear / 2, "orders without money need no plan: {:?}", began.elapsed());
     assert_audit_is_zero(&cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn orders_that_need_no_plan_yet_are_paced_until_their_verdict_or_for_the_deepest_book() {
+    let cluster = limited(Limits { account_work_ms: 10, ..Limits::default() }).await;
+    let (market, maker) = (product(&cluster, 8, true).await, account(&cluster, 1, 100_000_000).await);
+    let [ada, bob] = [account(&cluster, 2, 100_000_000).await, account(&cluster, 3, 100_000_000).await];
+    let timed = async |account, name, order: NewOrder| {
+        let began = Instant::now();
+        bet(&cluster, (account, market), name, vec![order; 100]).await.unwrap();
+        began.elapsed().as_millis()
+    };
+    // Runner 8 has no offer, so there is no virtual price.
+    for runner in 2..=7 {
+        bet(&cluster, (maker, market), &format!("m{runner}"), vec![order(runner, Side::Back, 800, 200); 200])
+            .await
+            .unwrap();
+    }
+    let resting = order(1, Side::Back, 1_000, 200);
+    let rests = timed(ada, "rests", resting.clone()).await;
+    let killed = timed(ada, "killed", NewOrder { fill_or_kill: true, ..resting.clone() }).await;
+    // In virtual time: 100 plans of 1,300 resting orders take 1,576 ms to repay, less 500 ms of credit.
+    assert!(rests < 250 && (1_000..1_250).contains(&killed), "{rests} {killed}");
+    cluster
+        .call(1, Request::SetDelayRules { market, rules: DelayRules { firm: true, fill_or_kill: true } })
+        .await
+        .unwrap();
+    cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 1 }).await.unwrap();
+    // The book is empty now. Plans of 1,792 take 2,560 ms.
+    let delayed = timed(bob, "delayed", resting).await;
+    assert!((3_000..3_250).contains(&delayed), "{delayed}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_account_gets_only_a_share_of_the_orders_in_a_delay() {
+    let cluster = limited(Limits { resting_orders: 6, ..Limits::default() }).await;
+    let market = market(&cluster, 1).await;
+    let [ada, bob] = [account(&cluster, 1, 10_000).await, account(&cluster, 2, 10_000).await];
+    cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 2 }).await.unwrap();
+    let backs = async |account, name, after_ms, count| {
+        sleep(Duration::from_millis(after_ms)).await;
+        bet(&cluster, (account, market), name, vec![order(1, Side::Back, 300, 200); count]).await.is_ok()
+    };
+    let placed = tokio::join!(
+        backs(ada, "a", 0, 3),
+        backs(ada, "b", 500, 1),
+        backs(bob, "c", 500, 1),
+        backs(ada, "d", 2_500, 1)
+    );
+    assert_eq!(placed, (true, false, true, true));
 }
 
 #[tokio::test(start_paused = true)]

@@ -18,6 +18,15 @@ use crate::domain::{
 /// Once the plans of a batch have this size together, its later orders see only direct offers.
 pub(super) const BATCH_MAKERS_MAX: usize = 32_768;
 
+/// The book that an estimate assumes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Assumed {
+    Present,
+    /// The present depth, with a virtual price in reach. One order or cancel can bring that about.
+    Crossing,
+    Deepest,
+}
+
 impl Market {
     /// The resting orders of one side that plans can see, on all runners except `but`.
     fn makers(&self, side: Side, but: Option<u16>) -> usize {
@@ -31,16 +40,19 @@ impl Market {
         if self.reaches_virtual_price(runner, side, limit) { self.makers(side, Some(runner)) } else { 0 }
     }
 
-    /// An estimate of each instruction's plans in the present book. Empty without cross-matching.
-    pub(crate) fn plan_sizes(&self, instructions: &[Instruction]) -> Vec<usize> {
+    /// An estimate of each instruction's plans. Empty without cross-matching.
+    pub(crate) fn plan_sizes(&self, instructions: &[Instruction], book: Assumed) -> Vec<usize> {
         if self.extension.house.is_none() {
             return Vec::new();
         }
         let (counts, runners) = ([OnceCell::new(), OnceCell::new()], self.runners.len());
-        let count = |side| self.makers(side, None).min(MAKERS_MAX * (runners - 1));
+        let most = MAKERS_MAX * (runners - 1);
+        let count = |side| if book == Assumed::Deepest { most } else { self.makers(side, None).min(most) };
         let makers = |side| *counts[usize::from(side == Side::Lay)].get_or_init(|| count(side));
         let of = |runner: Option<u16>, side, price| match runner.zip(Tick::of_price(price)) {
-            Some((runner, limit)) if self.reaches_virtual_price(runner, side, limit) => makers(side),
+            Some((runner, limit)) if book != Assumed::Present || self.reaches_virtual_price(runner, side, limit) => {
+                makers(side)
+            }
             _ => 0,
         };
         let of_new = |runner: RunnerId, side, price| of(self.runner_number(runner), side, price);

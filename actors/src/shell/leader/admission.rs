@@ -19,7 +19,7 @@ use std::{
 use stakehold_raft::{reached, seldom, timer};
 use tokio::sync::{Mutex, Notify};
 
-use super::MostlyOne;
+use super::{MostlyOne, resting::DelayShare};
 use crate::{
     api::ApiError,
     domain::{
@@ -159,6 +159,8 @@ pub struct Permit {
     capacity: Arc<Capacity>,
     /// The capacity is released until the bet delay ends.
     delayed: bool,
+    /// Ends with the permit.
+    pub share: Option<Box<DelayShare>>,
 }
 
 /// Counts a waiter until dropped.
@@ -296,7 +298,7 @@ impl AdmissionControl {
     }
 
     fn permit(&self) -> Permit {
-        Permit { capacity: self.0.clone(), delayed: false }
+        Permit { capacity: self.0.clone(), delayed: false, share: None }
     }
 
     pub fn in_flight(&self) -> usize {

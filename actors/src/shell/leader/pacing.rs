@@ -3,6 +3,9 @@
 //! Every replica matches an order while it applies an entry, and cannot pause there. The leader therefore estimates the
 //! work of cross-matching in advance and charges it to the account. Each order waits until the earlier ones are paid
 //! for, so an entry carries only a few dear orders of one account.
+//!
+//! An accomplice can change the book after the estimate. An order is therefore charged as if it needed a plan, and
+//! refunded with its verdict if none was expected. After a bet delay any book is possible, and a refund would be late.
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,6 +15,7 @@ use crate::{
     domain::{
         cell::Cell,
         command::{Action, Instruction},
+        market::Assumed,
         types::{AccountId, Refusal},
     },
     shell::{limits::Limits, work::Debts},
@@ -42,6 +46,7 @@ pub struct Turn {
     work: Duration,
     /// Without its money, the order needs no plan.
     is_funded_first: bool,
+    expects_plan: bool,
 }
 
 impl Turn {
@@ -51,7 +56,12 @@ impl Turn {
     }
 
     pub fn end(&self, result: &OrderResult) {
-        if self.is_funded_first && *result == Ok(Err(Refusal::InsufficientFunds)) {
+        let is_unused = match result {
+            Ok(Err(Refusal::InsufficientFunds)) if self.is_funded_first => true,
+            Ok(Err(Refusal::NotFilled)) => false,
+            _ => !self.expects_plan,
+        };
+        if is_unused {
             self.ledgers.booked.refund(self.account, self.work);
             self.ledgers.begun.refund(self.account, self.work);
         }
@@ -74,20 +84,28 @@ impl Pacing {
     ) -> Result<MostlyOne<Option<Box<Turn>>>, ApiError> {
         let market = instructions.first().and_then(|first| cell.market(first.market()));
         let (Some(ledgers), Some(market)) = (&self.ledgers, market) else { return Ok(MostlyOne::new()) };
-        let sizes = market.plan_sizes(instructions);
+        let is_delayed = market.bet_delay_ms() > 0;
+        let sizes = market.plan_sizes(instructions, if is_delayed { Assumed::Deepest } else { Assumed::Crossing });
         if sizes.iter().all(|makers| *makers <= MAKERS_FREE) {
             return Ok(MostlyOne::new());
         }
         if let Some(wait) = ledgers.booked.wait(account).filter(|wait| *wait > WAIT_MAX) {
             return Err(ApiError::Busy { retry_after_ms: wait.as_millis() as u64 });
         }
-        let turn = |(makers, instruction): (usize, &Instruction)| {
+        let expected = market.plan_sizes(instructions, if is_delayed { Assumed::Deepest } else { Assumed::Present });
+        let turn = |((makers, expected), instruction): ((usize, usize), &Instruction)| {
             let work = WORK_PER_MAKER * makers.checked_sub(MAKERS_FREE).filter(|charged| *charged > 0)? as u32;
             ledgers.booked.charge(account, work);
             let is_funded_first =
                 matches!(instruction.action(), Action::Place(order) if market.is_funded_first(order, cell.format()));
-            Some(Box::new(Turn { ledgers: ledgers.clone(), account, work, is_funded_first }))
+            Some(Box::new(Turn {
+                ledgers: ledgers.clone(),
+                account,
+                work,
+                is_funded_first,
+                expects_plan: expected > 0,
+            }))
         };
-        Ok(sizes.into_iter().zip(instructions).map(turn).collect())
+        Ok(sizes.into_iter().zip(expected).zip(instructions).map(turn).collect())
     }
 }

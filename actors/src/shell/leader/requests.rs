@@ -110,10 +110,14 @@ fn submit<'a>(
         let others = (leader.admission.in_flight() + instructions.len()).saturating_sub(orders);
         Some(leaders.backlog.admit(orders, others)?)
     };
-    let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
+    let mut permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
     let turns = match call.principal {
         Principal::Account(account) => replica.read(|cell| {
             leaders.resting.check(cell, &instructions)?;
+            if is_delayed {
+                let shares = leaders.resting.delay(cell, &instructions)?;
+                permits.iter_mut().zip(shares).for_each(|(permit, share)| permit.share = Some(Box::new(share)));
+            }
             leaders.pacing.turns(cell, account, &instructions)
         })?,
         _ => MostlyOne::new(),
