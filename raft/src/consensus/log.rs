@@ -414,6 +414,16 @@ mod tests {
     }
 
     #[test]
+    fn a_truncation_outlasts_a_power_loss() {
+        run(async {
+            let disk = MemDisk::new(1);
+            restarted(&disk).await.truncate_after(Some(entry(1, 0).log_id)).await.unwrap();
+            disk.crash(1);
+            assert_eq!(started(&disk).await.mem().entries.len(), 1);
+        });
+    }
+
+    #[test]
     fn the_purge_behind_a_snapshot_of_a_peer_outlasts_a_power_loss() {
         // The snapshot ends beyond the log, at an unflushed entry, or at an unflushed entry that replaced a truncated
         // one.

@@ -293,8 +293,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A purge that consensus has put off and forgotten is asked for again and again, and no newer snapshot is taken." },
     Exhibit { name: "lead.unknown_is_refused", layer: "consensus", level: Plan, oracle: "Gateway", also: &["I8", "I4"], needs: &[],
         what: "Of what was proposed when leadership was lost it is said that nothing has happened." },
-    Exhibit { name: "log.truncation_not_awaited", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
-        what: "Entries of a former leader are cut off in memory alone, and a snapshot takes their place: after a crash there are both." },
     Exhibit { name: "pump.waits_for_the_silent", layer: "streams", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "Messages that a leader has taken in whom its peers have lost wait for his answer, and all others behind them." },
     Exhibit { name: "wal.written_elsewhere_and_not_missed", layer: "log", level: Plan, oracle: "Raft", also: &[], needs: &[],
