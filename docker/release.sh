@@ -6,11 +6,12 @@ here=$(cd "$(dirname "$0")" && pwd)
 
 usage() {
     cat >&2 <<'USAGE'
-usage: release.sh --key FILE [--out DIR] [--tag TAG] [--image NAME] [--program FILE]
+usage: release.sh --key FILE [--out DIR] [--tag TAG] [--image NAME] [--pgo | --program FILE]
   --key FILE      the private SSH key that signs the checksums
   --out DIR       a directory that does not exist yet; default docker/dist
   --tag TAG       fail unless this is v followed by the workspace's version
   --image NAME    the image's name, without a tag; default stakehold
+  --pgo           optimise the program by a profile of the benchmark; see build.sh
   --program FILE  a static program built from this checkout, to use instead of building one
 USAGE
     exit 2
@@ -21,8 +22,13 @@ fail() {
     exit 1
 }
 
-key='' out=$here/dist tag='' image=stakehold program=''
+key='' out=$here/dist tag='' image=stakehold program='' build=()
 while [ $# -gt 0 ]; do
+    if [ "$1" = --pgo ]; then
+        build=(--pgo)
+        shift
+        continue
+    fi
     [ $# -ge 2 ] || usage
     case $1 in
     --key) key=$2 ;;
@@ -35,6 +41,7 @@ while [ $# -gt 0 ]; do
     shift 2
 done
 [ -n "$key" ] || usage
+[[ -z $program || ${#build[@]} -eq 0 ]] || usage
 
 # Prints a CycloneDX document of the crates that are compiled for the program. `cargo metadata` would unify features
 # across the workspace, and so list the simulator's crates too.
@@ -71,8 +78,7 @@ mkdir "$files"
 if [ -n "$program" ]; then
     cp "$program" "$work/stakehold"
 else
-    (cd "$here/.." && cargo rustc --profile dist --locked -p stakehold --bin stakehold -- \
-        -C target-feature=+crt-static --emit "link=$work/stakehold")
+    "$here/build.sh" "${build[@]}" "$work/stakehold"
 fi
 headers=$(readelf --program-headers "$work/stakehold")
 [[ $headers != *INTERP* ]] || fail "the program is linked dynamically, and the image has no libraries."

@@ -60,10 +60,9 @@ impl History {
     pub(crate) fn put_with(&mut self, write: impl FnOnce(Vec<u8>) -> Vec<u8>, volume_bytes: usize) -> Place {
         let place = Place { volume: self.closed(), at: self.open.len() as u32 };
         let open = Arc::make_mut(&mut self.open);
-        // Doubling would copy the volume several times, and its last entry would double it once more.
-        let margin = volume_bytes / 16;
-        if open.len() >= margin && open.capacity() <= volume_bytes {
-            open.reserve_exact(volume_bytes + margin - open.len());
+        // The last entry would double the volume once more. With huge pages, an earlier reserve would be resident.
+        if open.len() >= volume_bytes / 2 && open.capacity() <= volume_bytes {
+            open.reserve_exact(volume_bytes + volume_bytes / 16 - open.len());
         }
         *open = write(std::mem::take(open));
         if open.len() >= volume_bytes {
@@ -166,7 +165,14 @@ pub fn hash(volume: &[u8]) -> VolumeHash {
 
 impl Serialize for History {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (&*self.hashes, Bytes::copy_from_slice(&self.open)).serialize(serializer)
+        /// Written like `Bytes`, without a copy.
+        struct Open<'a>(&'a [u8]);
+        impl Serialize for Open<'_> {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_bytes(self.0)
+            }
+        }
+        (&*self.hashes, Open(&self.open)).serialize(serializer)
     }
 }
 

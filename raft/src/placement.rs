@@ -2,6 +2,9 @@
 //!
 //! Placement is a pure function of the members and must never depend on the live cluster, so that every node and every
 //! release computes the same result. Adding or removing a member moves little more than its own share.
+//! A balanced cluster then [evens the result out](even).
+
+pub(crate) mod even;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -14,7 +14,10 @@ pub fn write<T: Serialize + ?Sized>(value: &T, bytes: Vec<u8>) -> Vec<u8> {
     postcard::serialize_with_flavor(value, Append(bytes)).expect("a value is plain data")
 }
 
-/// Appends whole slices, where postcard's own appending flavour copies byte by byte.
+/// Of a `u64`.
+const VARINT_BYTES_MAX: usize = 10;
+
+/// Appends long slices whole, where postcard's own appending flavour copies byte by byte.
 struct Append(Vec<u8>);
 
 impl Flavor for Append {
@@ -28,13 +31,11 @@ impl Flavor for Append {
 
     #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        // Most slices are short varints, and a fixed-length copy avoids a call to `memcpy`.
-        match *bytes {
-            [a] => self.0.push(a),
-            [a, b] => self.0.extend_from_slice(&[a, b]),
-            [a, b, c] => self.0.extend_from_slice(&[a, b, c]),
-            [a, b, c, d] => self.0.extend_from_slice(&[a, b, c, d]),
-            _ => self.0.extend_from_slice(bytes),
+        // Most slices are varints that were just written byte by byte. A wider read would wait for those writes.
+        if bytes.len() <= VARINT_BYTES_MAX {
+            bytes.iter().for_each(|byte| self.0.push(*byte));
+        } else {
+            self.0.extend_from_slice(bytes);
         }
         Ok(())
     }

@@ -407,6 +407,11 @@ impl<M: Machine> Replica<M> {
         self.out.iter().filter(|(_, o)| !o.waiting.is_empty()).map(|(to, o)| (*to, o.waiting.len(), o.last))
     }
 
+    /// The numbers of acknowledged and of waiting messages, over all outboxes.
+    pub fn outbox_totals(&self) -> (u64, usize) {
+        (self.out.values().map(Outbox::acked).sum(), self.unacknowledged)
+    }
+
     /// The committed watermark of the stream from `from`, as an acknowledgement to it.
     pub fn acknowledgement(&self, from: CellId) -> Ack {
         let inbox = self.inn.get(&from).copied().unwrap_or_default();

@@ -8,6 +8,7 @@
 //! - [`Change`]: what operators, joining nodes and group leaders ask for, and when it is refused.
 //! - `target`: where the replicas should be.
 //! - `plan`: the next moves and splits towards that target.
+//! - `shares`: balanced placement, and the splits that it needs.
 //! - `balance`: preferred leaders by load.
 //! - [`Observed`]: what the nodes report.
 
@@ -16,6 +17,7 @@ mod change;
 mod join;
 mod observed;
 mod plan;
+mod shares;
 mod target;
 #[cfg(test)]
 pub(crate) mod tests;

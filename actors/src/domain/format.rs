@@ -131,5 +131,8 @@ pub const CUSTOMER_ALLOWANCES: u16 = 12;
 #[doc(hidden)]
 pub const BOUNDED_WORK: u16 = 12;
 
+/// Every node plans towards a balanced placement, if the topology asks for it.
+pub const BALANCED_PLACEMENT: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

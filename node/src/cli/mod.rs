@@ -28,7 +28,7 @@ use self::commands::{
     forecast::{self, ForecastCommand},
     found::{self, FoundArgs},
     health::{self, HealthArgs},
-    init::{self, InitCommand},
+    init::InitCommand,
     keys::{self, KeysCommand},
     recover_group::{self, RecoverGroupArgs},
     recover_token::{self, RecoverTokenArgs},
@@ -122,7 +122,7 @@ pub fn run() -> ExitCode {
     };
     let done = match cli.command {
         Command::Dev(DevCommand { args, groups }) => dev::run_with(&args, groups),
-        Command::Init(InitCommand { args, options }) => init::run_with(&args, &options),
+        Command::Init(command) => command.run(),
         Command::Serve(args) => serve::run(&args),
         Command::Ctl(line) => return on_runtime(ctl::run_line(*line, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),

@@ -221,6 +221,18 @@ async fn a_surge_has_twenty_times_the_calls_and_cancels_resting_orders() {
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn a_mixed_load_has_every_kind_of_call_and_reports_each_nodes_cost() {
+    let report =
+        embedded("--mode mix --nodes 4 --clients 2 --followers 4 --warm-up 0 --duration 3s", Path::new(".")).await;
+    let rates = ["quotes", "cancels", "takes", "reads"].map(|kind| &report["calls"][kind]["served_per_second"]);
+    assert!(rates.into_iter().chain([&report["deltas_per_second"]]).all(|rate| rate.as_f64() > Some(0.0)), "{report}");
+    assert!(report["protocol"] == "https" && report["found"] == report["acknowledged"], "{report}");
+    assert_eq!(report["working_us_per_bet"].as_array().map(Vec::len), Some(4), "{report}");
+    assert!(report["per_million_bets"]["network_bytes"].as_u64() > Some(0), "{report}");
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn the_neighbour_sends_every_customer_operation_in_a_valid_form() {
     let report = embedded("--mode neighbour --bets 100 --rate 50 --warm-up 0 --duration 100ms", Path::new(".")).await;
     let operations = report["operations"].as_array().unwrap();

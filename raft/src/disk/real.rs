@@ -396,7 +396,9 @@ impl Worker {
     fn write(&mut self, name: &str, offset: u64, data: &[u8], sync: bool) -> io::Result<()> {
         let (syncs, platform) = (self.syncs.clone(), self.platform);
         let file = self.handle(name)?;
-        file.write_all_at(data, offset)?;
+        if !(sync && name.starts_with(LOG_DIR) && platform.write_direct(file, data, offset)?) {
+            file.write_all_at(data, offset)?;
+        }
         if sync {
             syncs.fetch_add(1, Ordering::Relaxed);
             if name.starts_with(LOG_DIR) {
@@ -506,6 +508,18 @@ mod tests {
         {
             let failed = lane.run(move |_| Err::<(), _>(errno.into())).await.unwrap_err();
             assert_eq!(failed.kind(), kind, "{failed}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_read_sees_whole_blocks_and_parts_of_blocks_of_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let (disk, mut expected) = (RealDisk::open(dir.path().to_owned()).unwrap(), vec![0; 16_384]);
+        disk.create("wal/a", 16_384).await.unwrap();
+        for (byte, (offset, len)) in (1..).zip([(4_096, 8_192), (4_000, 200), (0, 4_096), (8_192, 100)]) {
+            disk.write("wal/a", offset as u64, vec![byte; len].into(), true).await.unwrap();
+            expected[offset..offset + len].fill(byte);
+            assert!(disk.read("wal/a", 0, 16_384).await.unwrap() == expected, "{len} bytes at {offset}");
         }
     }
 

@@ -54,13 +54,15 @@ pub struct ClusterConfig {
     pub topology: Topology,
     /// Nothing changes until every founder supports this [format](super::formats).
     pub first_format: u16,
+    /// [`Change::Rebalance`] is refused until every storage node supports this format.
+    pub balanced_format: u16,
     /// See [`NodeReport::can_sign`].
     pub can_sign: bool,
 }
 
 impl ClusterConfig {
     pub fn new(topology: Topology, first_format: u16) -> Self {
-        Self { topology, first_format, can_sign: false }
+        Self { topology, first_format, balanced_format: first_format, can_sign: false }
     }
 }
 

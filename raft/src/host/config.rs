@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{
     grouping::Grouping,
     ids::{CellId, Cells, NodeId},
-    placement::{Member, Placement, place},
+    placement::{Member, Placement, Spread, even::even_out, place},
     replica::CONGESTED_AT,
     seal::Keyring,
     topology::Topology,
@@ -24,6 +24,9 @@ pub struct HostConfig {
     pub members: Vec<Member>,
     /// Number of replicas per cell at founding.
     pub replicas: usize,
+    /// Whether the cluster is founded with [balanced placement](Topology::is_balanced), which ignores the members'
+    /// weights.
+    pub balanced: bool,
     /// Whether this node may found groups if its data directory is empty. Set it only with a founding permit, which is
     /// consumed once the host has started: a wiped node that founded again would create a second cluster. Without it,
     /// an empty directory means data loss, and the node rejoins.
@@ -107,6 +110,7 @@ impl HostConfig {
             extra: Vec::new(),
             members: members.into_iter().map(Member::from).collect(),
             replicas: 3,
+            balanced: false,
             found: true,
             format: super::formats::FIRST,
             found_in_newest_format: false,
@@ -186,7 +190,12 @@ impl HostConfig {
     /// The placement of all cells under these settings. The cells of a group have the same replicas.
     pub fn placement(&self) -> Placement {
         let grouping = self.grouping();
-        let groups = place(grouping.all(), &self.members, self.replicas);
+        let mut groups = place(grouping.all(), &self.members, self.replicas);
+        if self.balanced {
+            let sizes = grouping.all().map(|group| (group, grouping.cells_of(group).count())).collect();
+            let nodes: Vec<NodeId> = self.members.iter().map(|member| member.node).collect();
+            even_out(&mut groups, &sizes, &nodes, &Spread::default());
+        }
         let mut placement: Placement =
             self.cells.all().map(|cell| (cell, groups[&grouping.group_of(cell)].clone())).collect();
         placement.extend(place(self.extra.iter().copied(), &self.members, self.members.len()));
@@ -196,7 +205,12 @@ impl HostConfig {
     /// The topology at founding, without addresses and zones.
     pub fn topology(&self) -> Topology {
         let (founders, grouping) = (self.members.iter().map(|member| member.node), self.grouping());
-        Topology::founding(founders, self.replicas, &self.placement(), |cell| grouping.group_of(cell))
+        let mut topology =
+            Topology::founding(founders, self.replicas, &self.placement(), |cell| grouping.group_of(cell));
+        if self.balanced {
+            topology.balance();
+        }
+        topology
     }
 }
 

@@ -31,6 +31,8 @@ pub enum Change {
     },
     Configure(SettingsChange),
     Report(TaskReport),
+    /// Turns [balanced placement](Topology::is_balanced) on, and forgets the leaders that were chosen by load.
+    Rebalance,
 }
 
 /// The [`Settings`](super::Settings) to replace.
@@ -105,6 +107,7 @@ impl Topology {
             }
             Change::Configure(settings) => next.configure(settings)?,
             Change::Report(report) => next.end_task(report),
+            Change::Rebalance => next.balance(),
         }
         Ok(next)
     }

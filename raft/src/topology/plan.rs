@@ -41,7 +41,8 @@ impl Topology {
             let absent = target[group].iter().filter(|node| !plan.voters.contains(node)).count();
             absent.max(plan.voters.len().saturating_sub(target[group].len()))
         };
-        self.groups.iter().map(missing).sum::<usize>() + self.splits_due()
+        self.groups.iter().map(missing).sum::<usize>()
+            + self.next_split(&target).map_or(0, |_| self.groups_missing().max(1))
     }
 
     /// Whether nothing is under way or left to do.
@@ -98,7 +99,7 @@ impl Topology {
         let (urgent, balance): (Vec<_>, Vec<_>) =
             moves.into_iter().partition(|(reason, ..)| *reason < MoveReason::Balance);
         self.begin_moves(urgent, observed.now_ms);
-        if !self.begin_split(observed) {
+        if !self.begin_split(target, observed) {
             self.begin_moves(balance, observed.now_ms);
         }
     }
@@ -165,31 +166,40 @@ impl Topology {
         possible.min_by_key(|to| self.is_concentrated(to))
     }
 
-    fn splits_due(&self) -> usize {
+    fn groups_missing(&self) -> usize {
         let (nodes, groups) = (self.holders().len(), self.groups.range(..CellId::META).count());
         if nodes > self.settings.founders.into() { nodes.min(self.cell_count()).saturating_sub(groups) } else { 0 }
     }
 
-    fn cell_count(&self) -> usize {
+    pub(super) fn cell_count(&self) -> usize {
         self.groups.range(..CellId::META).map(|(_, plan)| plan.cells.len()).sum()
     }
 
-    /// Splits the largest group if there are more storage nodes than groups. Returns whether a split is under way or
-    /// only waits for the group's move.
-    fn begin_split(&mut self, observed: &Observed) -> bool {
+    /// The group to split next, and the number of cells that leave it. Without balanced placement that is the largest
+    /// group, while there are more storage nodes than groups.
+    fn next_split(&self, target: &Placement) -> Option<(CellId, usize)> {
+        if self.is_balanced() {
+            return self.balancing_split(target);
+        }
+        let largest = self.groups.iter().rev().max_by_key(|(_, plan)| plan.cells.len());
+        let (group, plan) = largest.filter(|_| self.groups_missing() > 0)?;
+        Some((*group, (self.cell_count() / self.holders().len()).clamp(1, plan.cells.len() / 2)))
+    }
+
+    /// Returns whether a split is under way or only waits for the group's move.
+    fn begin_split(&mut self, target: &Placement, observed: &Observed) -> bool {
         let is_splitting = |plan: &GroupPlan| matches!(plan.task, Some(Task { kind: TaskKind::Split { .. }, .. }));
         if self.groups.values().any(is_splitting) {
             return true;
         }
-        let largest = self.groups.iter().rev().max_by_key(|(_, plan)| plan.cells.len());
-        let Some((&group, plan)) = largest.filter(|_| self.splits_due() > 0) else { return false };
+        let Some((group, count)) = self.next_split(target) else { return false };
+        let plan = &self.groups[&group];
         if plan.task.is_some() {
             return true;
         }
         if !plan.voters.iter().all(|node| observed.is_healthy(*node, group)) {
             return false;
         }
-        let count = (self.cell_count() / self.holders().len()).clamp(1, plan.cells.len() / 2);
         let cells = plan.cells.iter().rev().take(count).copied().collect();
         self.begin(group, TaskKind::Split { cells }, observed.now_ms);
         true

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Node, NodeRole, Survive, Topology};
 use crate::{
     ids::{CellId, NodeId},
-    placement::{Member, Placement, Spread, place_with},
+    placement::{Member, Placement, Spread, even::even_out, place_with},
 };
 
 impl Topology {
@@ -16,6 +16,10 @@ impl Topology {
         let place = |groups: Vec<CellId>, size| place_with(groups, &members, size, &self.spread(&holders));
         let (meta, others) = self.groups.keys().partition(|group| **group == CellId::META);
         let mut target = place(others, self.replica_count());
+        if self.is_balanced() {
+            let sizes = self.groups.iter().map(|(group, plan)| (*group, plan.cells.len())).collect();
+            even_out(&mut target, &sizes, &Vec::from_iter(holders.iter().copied()), &self.spread(&holders));
+        }
         target.extend(place(meta, self.meta_size(&holders)));
         target
     }
@@ -87,7 +91,7 @@ impl Topology {
         self.settings.primary_region.as_deref().is_none_or(|primary| region == Some(primary))
     }
 
-    fn spread(&self, holders: &BTreeSet<NodeId>) -> Spread<'_> {
+    pub(super) fn spread(&self, holders: &BTreeSet<NodeId>) -> Spread<'_> {
         let has_domains = self.domain_sizes(holders).len() >= 3;
         let domains = holders.iter().filter(|_| has_domains).map(|id| (*id, self.domain(&self.nodes[id])));
         let is_primary = |id: &NodeId| self.settings.primary_region.is_some() && self.is_primary(*id);

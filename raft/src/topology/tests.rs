@@ -1,3 +1,5 @@
+mod shares;
+
 use super::*;
 use crate::{Cells, HostConfig, RaftId};
 
@@ -12,8 +14,12 @@ struct Model {
 
 impl Model {
     fn found(zones: &[&str], groups: u16) -> Self {
-        let mut config = HostConfig::new(Cells::new(16).unwrap(), (1..=zones.len() as u16).map(NodeId));
-        (config.groups, config.extra) = (Some(groups), vec![CellId::META]);
+        Self::found_with(zones, 16, groups, false)
+    }
+
+    fn found_with(zones: &[&str], cells: u16, groups: u16, balanced: bool) -> Self {
+        let mut config = HostConfig::new(Cells::new(cells).unwrap(), (1..=zones.len() as u16).map(NodeId));
+        (config.groups, config.extra, config.balanced) = (Some(groups), vec![CellId::META], balanced);
         let mut topology = config.topology();
         topology.nodes.values_mut().zip(zones).for_each(|(node, zone)| node.zone = zone.to_string());
         Self { topology, down: BTreeSet::new(), now_ms: NOW_MS }
@@ -309,6 +315,7 @@ pub(crate) fn sample() -> (Topology, NodeReport, Vec<Change>) {
         Change::Update { node: NodeId(1), zone: Some("a".into()), quic: Some("h:1".into()), http: None },
         Change::Configure(settings),
         Change::Report(TaskReport { group: CellId(1), task: 9, voters: [id].into() }),
+        Change::Rebalance,
     ];
     (topology, report, changes)
 }

@@ -29,6 +29,7 @@ pub enum Operation {
         zone: String,
     },
     Configure(SettingsChange),
+    Rebalance,
     /// Empties a node and starts it again. Like `Rotate`, it waits until the cluster is settled, and the next operation
     /// waits until the node has caught up.
     Rebuild {
@@ -51,7 +52,7 @@ impl Operation {
             | Self::Zone { node, .. }
             | Self::Rebuild { node }
             | Self::Rotate { node } => Some(node),
-            Self::Configure(_) => None,
+            Self::Configure(_) | Self::Rebalance => None,
         }
     }
 }
@@ -69,6 +70,7 @@ impl fmt::Display for Operation {
             Self::Zone { node, zone } => write!(f, "puts n{node} in the zone {zone}"),
             Self::Rebuild { node } => write!(f, "rebuilds n{node}"),
             Self::Rotate { node } => write!(f, "restarts n{node} with a new key"),
+            Self::Rebalance => write!(f, "rebalances the cluster"),
             Self::Configure(settings) => write!(f, "applies {settings:?}"),
         }
     }

@@ -48,10 +48,8 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
 }
 
 fn sample_outbox(replica: &CellReplica) {
-    let streams = replica.group.read(|state| state.streams());
-    let has_backlog = streams.values().any(|(acknowledged, last, _)| acknowledged < last);
-    let acknowledged = streams.values().map(|(acknowledged, ..)| acknowledged).sum();
-    replica.outbox_age.sample(has_backlog, acknowledged, replica.clock.now_ms());
+    let (acknowledged, waiting) = replica.group.read(|state| state.outbox_totals());
+    replica.outbox_age.sample(waiting > 0, acknowledged, replica.clock.now_ms());
 }
 
 /// Proposes a newer format once all nodes support it, unless the last proposal is still pending.

@@ -93,6 +93,10 @@ impl MemberClient {
         self.post("/settings", settings).await
     }
 
+    pub async fn rebalance(&self, dry_run: bool) -> Result<Members, ClientError> {
+        self.post("/rebalance", &ChangeMemberState { dry_run }).await
+    }
+
     pub async fn report_backup(&self, restorable_at: u64) -> Result<(), ClientError> {
         self.post::<json::Empty>("/backup", &json::backup::BackupReport { restorable_at }).await.map(drop)
     }

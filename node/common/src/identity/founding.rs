@@ -36,6 +36,9 @@ pub struct FoundingRecord {
     /// Number of Raft groups that the cells share. Absent if each cell has its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<u16>,
+    /// Whether the cluster was founded with [balanced placement](Topology::is_balanced).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub balanced: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[doc(hidden)]
     pub joined: Option<Joined>,
@@ -109,7 +112,7 @@ pub fn describe_groups(groups: Option<u16>) -> String {
 impl FoundingRecord {
     #[doc(hidden)]
     pub fn of_founders(base: Founding, groups: Option<u16>) -> Self {
-        Self { base, groups, joined: None }
+        Self { base, groups, balanced: true, joined: None }
     }
 
     /// Reads and validates the record.
@@ -129,11 +132,13 @@ impl FoundingRecord {
             return Err(FoundingError::Newer { path: shown(), found: found.try_into().unwrap_or(u32::MAX) });
         }
         // Deserialising a flattened struct would accept unknown fields.
-        let [groups, joined] = ["groups", "joined"]
+        let [groups, balanced, joined] = ["groups", "balanced", "joined"]
             .map(|name| value.as_object_mut().and_then(|fields| fields.remove(name)).unwrap_or_default());
         let founding = Self {
             base: serde_json::from_value(value).map_err(|e| invalid(e.to_string()))?,
             groups: serde_json::from_value(groups).map_err(|e| invalid(format!("groups: {e}")))?,
+            balanced: !balanced.is_null()
+                && serde_json::from_value(balanced).map_err(|e| invalid(format!("balanced: {e}")))?,
             joined: serde_json::from_value(joined).map_err(|e| invalid(format!("joined: {e}")))?,
         };
         founding.check().and_then(|()| Grouping::new(founding.cells, founding.group_count())).map_err(invalid)?;

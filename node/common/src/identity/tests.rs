@@ -193,8 +193,8 @@ mod founding_record {
 
     #[test]
     fn only_shared_groups_change_the_fingerprint() {
-        let [own, one, three] = [None, Some(1), Some(3)]
-            .map(|groups| FoundingRecord { base: founding(), groups, joined: None }.fingerprint());
+        let [own, one, three] =
+            [None, Some(1), Some(3)].map(|groups| FoundingRecord::of_founders(founding(), groups).fingerprint());
         assert_eq!(own, OURS.bytes());
         assert!(own != one && one != three && three != own);
     }
@@ -203,8 +203,7 @@ mod founding_record {
     fn a_directory_made_for_other_groups_is_refused_and_left_untouched() {
         for (made, other, format) in [(None, Some(3), 1), (Some(3), None, 2), (Some(3), Some(1), 2)] {
             let dir = tempfile::tempdir().unwrap();
-            let open =
-                |groups| DataDir::open_for(dir.path(), &FoundingRecord { base: founding(), groups, joined: None }, N1);
+            let open = |groups| DataDir::open_for(dir.path(), &FoundingRecord::of_founders(founding(), groups), N1);
             grant_permit_with(dir.path(), OURS, N1, made).unwrap();
             for file in [PERMIT, IDENTITY] {
                 let before = contents(dir.path());

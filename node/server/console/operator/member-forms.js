@@ -54,6 +54,14 @@ export const openRevocation = (done) => openForm({
   submit: () => write("DELETE", "/cluster/join-tokens").then(done),
 });
 
+/** @param {() => void} done */
+export const openRebalance = (done) => openForm({
+  title: "Rebalance the cluster",
+  action: "Rebalance",
+  body: h("p", "", "Replicas and leaders move until each storage node has its share of the cells. Bets continue."),
+  submit: () => write("POST", "/cluster/rebalance").then(done),
+});
+
 /** @param {Member} member @param {() => void} done */
 export const openDrain = ({ node }, done) => openForm({
   title: `Drain n${node}`,

@@ -7,7 +7,7 @@ import { may } from "../core/rights.js";
 import { badge, button, card, heading, notice, tiles, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
-import { openDecommission, openDrain, openNewToken, openRevocation } from "./member-forms.js";
+import { openDecommission, openDrain, openNewToken, openRebalance, openRevocation } from "./member-forms.js";
 
 const POLL_MS = 1000;
 
@@ -127,7 +127,8 @@ export function membersScreen(root, signal) {
           button(members.settings.paused ? "Resume moves" : "Pause moves", () => setPaused(!members.settings.paused))),
         card("Join tokens", tokenTable(members.join_tokens),
           may("operate") && members.join_tokens.length > 0 && button("Revoke all", () => openRevocation(refresh)))),
-      card("Raft groups", groupTable(members.groups))),
+      card("Raft groups", groupTable(members.groups),
+        may("operate") && !members.balanced && button("Rebalance", () => openRebalance(refresh)))),
   ], POLL_MS);
   root.append(
     heading("Members", "Nodes join and leave while the cluster serves, and its replicas follow.",

@@ -116,6 +116,7 @@ type JoinToken = { role: Member["role"]; uses: number; expires_at: number; repla
 
 interface Members {
   settled: boolean;
+  balanced: boolean;
   steps_left: number;
   settings: { replicas: number; survive: string; primary_region: string | null; paused: boolean };
   nodes: Member[];

@@ -401,6 +401,7 @@ pub(super) fn host_config(config: &Config, founding: &FoundingRecord, keys: Keyr
     let mut host = HostConfig::new(founding.cells, []);
     host.members = founding.members.iter().map(|member| Member::from(member.id)).collect();
     host.groups = founding.groups;
+    host.balanced = founding.balanced;
     host.extra = vec![CellId::META];
     host.replicas = usize::from(founding.replicas);
     host.found = found;

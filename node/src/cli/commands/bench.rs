@@ -34,7 +34,12 @@ pub async fn run(args: &BenchArgs) -> Result<(), String> {
 pub(crate) async fn run_command(command: &BenchCommand) -> Result<(), String> {
     let BenchCommand { args, options } = command;
     if args.embedded {
-        let work = async { measure(command, &Site::embedded(command).await?).await };
+        let work = async {
+            let site = Site::embedded(command).await?;
+            let output = measure(command, &site).await;
+            site.end().await;
+            output
+        };
         return conclude(command, &until_asked_to_leave(work).await?, None);
     }
     let mut site = Site::running(command).await?;

@@ -1,8 +1,9 @@
 //! `stakehold forecast`: tries the forecast on recorded load.
 
-use std::{ops::Range, path::PathBuf};
+use std::{collections::BTreeMap, ops::Range, path::PathBuf};
 
 use clap::{Args, Subcommand, value_parser};
+use serde::Serialize;
 
 use super::ctl::show;
 use crate::{
@@ -53,6 +54,12 @@ pub struct BacktestArgs {
     /// The order of day and month in dates with slashes, if the files do not show it.
     #[arg(long, value_enum, value_name = "ORDER", ignore_case = true)]
     date_order: Option<files::DateOrder>,
+    /// What a node costs for an hour, in any currency, such as 0.35. Adds the cost of the node-hours.
+    #[arg(long, value_name = "AMOUNT", value_parser = positive)]
+    price_per_hour: Option<f64>,
+    /// The power that a node draws. Adds the energy of the node-hours in kWh.
+    #[arg(long, value_name = "N", value_parser = positive)]
+    watts: Option<f64>,
     /// Print JSON.
     #[arg(long)]
     json: bool,
@@ -60,6 +67,34 @@ pub struct BacktestArgs {
 
 fn bound(text: &str) -> Result<Minute, String> {
     time::bound(text).map(minute_of).ok_or_else(|| format!("expected {}", time::BOUND_FORMS))
+}
+
+fn positive(text: &str) -> Result<f64, &'static str> {
+    let number = text.trim().parse().ok().filter(|number| *number > 0.0 && *number <= 1e9);
+    number.ok_or("give a number above 0 and up to 1000000000, with a decimal point and no unit, such as 0.35")
+}
+
+/// The report, with what its node-hours cost.
+#[derive(Serialize)]
+struct Priced {
+    #[serde(flatten)]
+    report: Report,
+    #[serde(flatten)]
+    costs: BTreeMap<&'static str, f64>,
+}
+
+impl Priced {
+    fn new(report: Report, args: &BacktestArgs) -> Self {
+        let rates =
+            [(["cost", "fixed_cost"], args.price_per_hour), (["kwh", "fixed_kwh"], args.watts.map(|w| w / 1e3))];
+        let mut costs = BTreeMap::new();
+        for (names, rate) in rates.into_iter().filter_map(|(names, rate)| Some((names, rate?))) {
+            let totals =
+                [report.node_hours, report.fixed_node_hours].map(|hours| (hours as f64 * rate * 100.0).round());
+            costs.extend(names.into_iter().zip(totals.map(|hundredths| hundredths / 100.0)));
+        }
+        Self { report, costs }
+    }
 }
 
 /// # Errors
@@ -74,7 +109,7 @@ pub fn run(ForecastCommand::Backtest(args): &ForecastCommand) -> Result<(), Stri
         headroom_percent: args.headroom_percent,
         quiet: args.quiet_minutes,
     };
-    let report = backtest::run(&load, &calendar, policy, period(args, &load, &calendar)?);
+    let report = Priced::new(backtest::run(&load, &calendar, policy, period(args, &load, &calendar)?), args);
     cli::print(if args.json { serde_json::to_string(&report).expect("plain data") } else { text(&report) })
 }
 
@@ -100,8 +135,8 @@ fn span(minutes: &Range<Minute>) -> String {
     format!("from {} to {}", show::time(start_ms(minutes.start)), show::time(start_ms(minutes.end)))
 }
 
-fn text(report: &Report) -> String {
-    let facts = show::facts(&[
+fn text(Priced { report, costs }: &Priced) -> String {
+    let mut facts = vec![
         ("from", show::time(report.from)),
         ("to", show::time(report.to)),
         ("minutes", report.minutes.to_string()),
@@ -109,6 +144,7 @@ fn text(report: &Report) -> String {
         ("node_hours", report.node_hours.to_string()),
         ("peak_nodes", report.peak_nodes.to_string()),
         ("fixed_node_hours", report.fixed_node_hours.to_string()),
-    ]);
-    facts.trim_end().to_owned()
+    ];
+    facts.extend(costs.iter().map(|(name, total)| (*name, format!("{total:.2}"))));
+    show::facts(&facts).trim_end().to_owned()
 }

@@ -22,7 +22,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use clap::Args;
+use clap::{ArgMatches, Args, FromArgMatches, parser::ValueSource};
 use serde_json::json;
 use stakehold_actors::{
     api::Principal,
@@ -60,6 +60,8 @@ const NUMBER: &str = "{node}";
 const REPLICAS: u16 = 3;
 const NODES_MAX: u16 = 99;
 pub(super) const CELLS: u16 = 16;
+/// With fewer, one cell more or less would make the nodes' loads uneven.
+const CELLS_PER_NODE: u16 = 4;
 
 /// Write keys, certificates and one configuration per node for a new cluster.
 #[derive(Clone, Debug, Args)]
@@ -105,8 +107,9 @@ pub struct InitArgs {
     /// Further names or addresses that certificates are valid for; {node} is the node's number.
     #[arg(long = "san", value_name = "NAME")]
     pub sans: Vec<String>,
-    /// Number of cells (shards): a power of two, fixed for the life of the cluster.
-    #[arg(long, default_value_t = CELLS)]
+    /// Number of cells (shards): a power of two, fixed for the life of the cluster. The default is 16, or enough for
+    /// four on each node. Give more if the cluster is to grow.
+    #[arg(long, default_value_t = CELLS, hide_default_value = true)]
     pub cells: u16,
     /// Serve the HTTP API with TLS.
     #[arg(long)]
@@ -123,6 +126,46 @@ pub(crate) struct InitCommand {
     pub args: InitArgs,
     #[command(flatten)]
     pub options: InitOptions,
+    #[command(flatten)]
+    pub cells: CellsGiven,
+}
+
+impl InitCommand {
+    pub fn run(mut self) -> Result<(), String> {
+        if !self.cells.0 {
+            self.args.cells = cells_for(self.args.nodes);
+        }
+        run_with(&self.args, &self.options)
+    }
+}
+
+/// The default number of cells.
+pub(super) fn cells_for(nodes: u16) -> u16 {
+    (nodes * CELLS_PER_NODE).next_power_of_two().max(CELLS)
+}
+
+/// Whether `--cells` was typed.
+#[derive(Debug)]
+pub(crate) struct CellsGiven(bool);
+
+impl FromArgMatches for CellsGiven {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Self(matches.value_source("cells") == Some(ValueSource::CommandLine)))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|given| *self = given)
+    }
+}
+
+impl Args for CellsGiven {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        command
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        command
+    }
 }
 
 // Further flags. `InitArgs` is public and cannot gain fields.
@@ -214,7 +257,7 @@ pub fn run(args: &InitArgs) -> Result<(), String> {
     run_with(args, &InitOptions::group_per_cell(args))
 }
 
-pub(crate) fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
+fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
     if args.renew {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
     }

@@ -56,7 +56,7 @@ pub(crate) struct RecoverGroupArgs {
 }
 
 pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
-    let RecoverGroupArgs { survivors: paths, yes, cluster: InitCommand { args: mut layout, mut options } } = args;
+    let RecoverGroupArgs { survivors: paths, yes, cluster: InitCommand { args: mut layout, mut options, .. } } = args;
     let nodes = load(paths)?;
     let (config, founding) = &nodes[0];
     options.currency = options.currency.or(Currency::new(&config.exchange_api.currency));

@@ -313,10 +313,11 @@ pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String
 /// # Errors
 /// If `cells` is invalid or the cluster does not start.
 pub async fn embedded(cells: u16) -> Result<Cluster, String> {
-    embedded_with(cells, None, &[]).await
+    embedded_with(3, cells, None, &[]).await
 }
 
 pub(super) async fn embedded_with(
+    nodes: u16,
     cells: u16,
     groups: Option<u16>,
     settings: &[(&str, &str)],
@@ -326,7 +327,7 @@ pub(super) async fn embedded_with(
         Grouping::new(valid, groups).map_err(|error| format!("--groups: {error}."))?;
     }
     let program = std::env::current_exe().map_err(|error| format!("This program's own file is not known: {error}."))?;
-    let layout = Layout { nodes: 3, cells: Some(cells), groups };
+    let layout = Layout { nodes: nodes.into(), cells: Some(cells), groups };
     Cluster::start_with_layout(&program, layout, settings).await.map_err(|error| error.to_string())
 }
 

@@ -61,7 +61,8 @@ pub(crate) struct RestoreArgs {
 }
 
 pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
-    let RestoreArgs { store, at, ignore_later_damage, cluster: InitCommand { args: mut layout, mut options } } = args;
+    let RestoreArgs { store, at, ignore_later_damage, cluster: InitCommand { args: mut layout, mut options, .. } } =
+        args;
     let keys = store.keys().await?;
     let catalog = store.salvage(keys.clone()).await?;
     options.inherited_keys = ClusterKeys { keys, command: store.key_source().key_command };

@@ -116,7 +116,7 @@ async fn grow_and_shrink(kills: bool) -> Vec<String> {
         killer.arm(&site, if kills { &STEPS } else { &[] });
         site.api(1).ok("POST", "/v1/cluster/settings", pause(false)).await;
         let list = killer.until_settled(&mut site, 2, groups).await;
-        assert_eq!(list["groups"].as_array().unwrap().len(), groups + 1, "{list}");
+        assert!(list["groups"].as_array().unwrap().len() > groups, "{list}");
     }
     assert_eq!(killer.steps, BTreeSet::new(), "a node was killed at every step");
 

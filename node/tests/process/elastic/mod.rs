@@ -2,6 +2,7 @@
 
 mod admission;
 mod autoscale;
+mod balance;
 mod commands;
 mod founding;
 mod growth;

@@ -98,6 +98,9 @@ fn the_backtest_reads_two_files_and_names_the_one_at_fault() {
     let output = backtest("start\n2030-06-01 15:00\n", &["--from", "2030-06-01T15:00Z"]);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(["minutes", "overloaded_minutes", "node_hours"].map(|name| report[name].clone()), [60, 0, 5]);
+    let priced = ["--from", "2030-06-01T15:00Z", "--price-per-hour", "0.35", "--watts", "120"];
+    let report: Value = serde_json::from_slice(&backtest("start\n2030-06-01 15:00\n", &priced).stdout).unwrap();
+    assert_eq!(["cost", "fixed_cost", "kwh", "fixed_kwh"].map(|name| report[name].clone()), [1.75, 1.05, 0.6, 0.36]);
     for (events, flags, expected) in [
         ("start\nsoon\n", &[][..], "calendar.csv, line 2: \"soon\" is not a time"),
         ("2031-06-01 15:00", &[], "No event of"),

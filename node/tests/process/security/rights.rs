@@ -87,6 +87,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "operator",
         "create_account issue_token revoke_tokens issue_operator_token revoke_operator_tokens create_join_token
          revoke_join_tokens drain_node undrain_node decommission_node update_node update_cluster_settings pull_backup
+         rebalance_cluster
          report_backup forget_backup resume dev_stop_node dev_start_node",
     ),
     ("staff newcomer session", "log_out"),

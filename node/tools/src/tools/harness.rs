@@ -33,6 +33,9 @@ const PREFIX: &str = "STAKEHOLD_";
 /// In the value of a setting, stands for each node's [spare address](Node::spare).
 #[doc(hidden)]
 pub const SPARE_ADDRESS: &str = "{spare}";
+/// The setting with which the HTTP API has TLS.
+#[doc(hidden)]
+pub const TLS: (&str, &str) = ("TLS_HTTP", "true");
 
 #[derive(Debug, thiserror::Error)]
 pub enum HarnessError {
@@ -107,13 +110,6 @@ impl Node {
     /// The path of the node's log file.
     pub fn log(&self) -> &Path {
         &self.log
-    }
-
-    /// Probes on a new connection, so that none stays open while the node is drained or measured.
-    async fn ready(&self) -> bool {
-        let target = Target { http: format!("http://{}", self.http), ..Target::default() };
-        let Ok(client) = HttpClient::new(&target) else { return false };
-        matches!(timeout(PROBE_TIMEOUT, client.exchange(Method::GET, "/readyz", Bytes::new())).await, Ok(Ok(_)))
     }
 }
 
@@ -237,7 +233,7 @@ impl Cluster {
     pub fn target(&self) -> Target {
         let nodes: Vec<NodeAddress> = (1..)
             .zip(&self.nodes)
-            .map(|(id, node)| NodeAddress { id, http: format!("http://{}", node.http), quic: node.quic.to_string() })
+            .map(|(id, node)| NodeAddress { id, http: self.url(node), quic: node.quic.to_string() })
             .collect();
         Target {
             http: nodes[0].http.clone(),
@@ -247,6 +243,18 @@ impl Cluster {
             accounts: Vec::new(),
             nodes,
         }
+    }
+
+    fn url(&self, node: &Node) -> String {
+        let has_tls = self.settings.iter().any(|(name, value)| (name.as_str(), value.as_str()) == TLS);
+        format!("{}://{}", if has_tls { "https" } else { "http" }, node.http)
+    }
+
+    /// Probes on a new connection, so that none stays open while the node is drained or measured.
+    async fn is_ready(&self, node: &Node) -> bool {
+        let target = Target { http: self.url(node), ca_pem: Some(self.ca_pem.clone()), ..Target::default() };
+        let Ok(client) = HttpClient::new(&target) else { return false };
+        matches!(timeout(PROBE_TIMEOUT, client.exchange(Method::GET, "/readyz", Bytes::new())).await, Ok(Ok(_)))
     }
 
     /// The directory that `init` filled.
@@ -325,7 +333,8 @@ impl Cluster {
                 let tail = lines[lines.len().saturating_sub(5)..].join(" | ");
                 return Err(HarnessError::Ended { node: n + 1, log: node.log.clone(), tail });
             }
-            if node.ready().await {
+            let node = &self.nodes[n];
+            if self.is_ready(node).await {
                 return Ok(());
             }
             if Instant::now() > deadline {

@@ -19,6 +19,10 @@ pub(super) trait Platform: Sync {
 
     /// Hints that an empty file should not be copied on write.
     fn write_in_place(&self, file: &File);
+
+    /// Writes past the page cache, which costs less CPU if a sync follows at once. Returns `false` if that is not
+    /// possible, and the caller must write the data. No other thread may use the handle.
+    fn write_direct(&self, file: &File, data: &[u8], offset: u64) -> io::Result<bool>;
 }
 
 /// Uses only calls that every Unix has, and gives no hints.
@@ -39,13 +43,24 @@ impl Platform for Portable {
     fn uncache(&self, _file: &File, _offset: u64) {}
 
     fn write_in_place(&self, _file: &File) {}
+
+    fn write_direct(&self, _file: &File, _data: &[u8], _offset: u64) -> io::Result<bool> {
+        Ok(false)
+    }
 }
 
 #[cfg(target_os = "linux")]
 mod linux {
-    use rustix::fs::{Advice, FallocateFlags, IFlags, fadvise, fallocate, ioctl_getflags, ioctl_setflags};
+    use std::os::unix::fs::FileExt as _;
+
+    use rustix::fs::{
+        Advice, FallocateFlags, IFlags, OFlags, fadvise, fallocate, fcntl_setfl, ioctl_getflags, ioctl_setflags,
+    };
 
     use super::{Errno, File, Platform, io};
+
+    /// The alignment that direct I/O needs on nearly all disks: of the buffer, the offset and the length.
+    const BLOCK: usize = 4096;
 
     pub(super) struct Linux;
 
@@ -65,6 +80,24 @@ mod linux {
         /// reject the flag.
         fn write_in_place(&self, file: &File) {
             let _ = ioctl_getflags(file).and_then(|flags| ioctl_setflags(file, flags | IFlags::NOCOW));
+        }
+
+        fn write_direct(&self, file: &File, data: &[u8], offset: u64) -> io::Result<bool> {
+            let is_aligned = offset.is_multiple_of(BLOCK as u64) && data.len().is_multiple_of(BLOCK);
+            if !is_aligned || fcntl_setfl(file, OFlags::DIRECT).is_err() {
+                return Ok(false);
+            }
+            let mut buffer: Vec<u8> = Vec::with_capacity(BLOCK + data.len());
+            let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK;
+            buffer.resize(start, 0);
+            buffer.extend_from_slice(data);
+            let written = file.write_all_at(&buffer[start..], offset);
+            fcntl_setfl(file, OFlags::empty())?;
+            match written {
+                // The disk has larger blocks.
+                Err(error) if Errno::from_io_error(&error) == Some(Errno::INVAL) => Ok(false),
+                written => written.map(|()| true),
+            }
         }
     }
 }

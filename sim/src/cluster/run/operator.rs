@@ -63,6 +63,7 @@ impl Run {
             Operation::Zone { node, zone } => {
                 vec![Change::Update { node: NodeId(node), zone: Some(zone), quic: None, http: None }]
             }
+            Operation::Rebalance => vec![Change::Rebalance],
             Operation::Configure(settings) => vec![Change::Configure(settings)],
             Operation::Rebuild { node } | Operation::Rotate { node } => {
                 let is_emptied = matches!(operation, Operation::Rebuild { .. });

@@ -34,9 +34,14 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     for node in (1..=founders).filter(|_| has_zones) {
         schedule.operate(ms, Operation::Zone { node, zone: zone(node) });
     }
+    let first_ms = ms;
     while ms < profile.until_ms {
         schedule.add_operation(ms);
         ms += schedule.up_to(3_000);
+    }
+    if first_ms < profile.until_ms && schedule.rng.percent(60) {
+        let ms = first_ms + schedule.rng.below((profile.until_ms - first_ms).div_ceil(2));
+        schedule.operate(ms, Operation::Rebalance);
     }
     schedule.steps
 }

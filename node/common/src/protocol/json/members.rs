@@ -24,6 +24,9 @@ pub struct Members {
     /// Replicas that must still be moved, added or removed, and splits that are due.
     pub steps_left: usize,
     pub settings: PlacementSettings,
+    /// Whether placement gives each storage node its share of the cells.
+    #[serde(default)]
+    pub balanced: bool,
     /// The members, and up to 16 nodes that were removed most recently.
     pub nodes: Vec<Member>,
     pub groups: Vec<RaftGroup>,

@@ -6,7 +6,7 @@
 //! record = base64 of the stored postcard bytes, or "sha256:" base64 of their hash if the leaf would be too long
 //! ```
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
@@ -22,29 +22,59 @@ use stakehold_raft::{journal::Position, machine::Stamp, plain};
 pub const LEAF_BYTES_MAX: usize = u16::MAX as usize;
 const DETACHED: &str = "sha256:";
 
+/// Appends each [`Text`] after a separator, which by default is a space.
+macro_rules! words {
+    ($leaf:ident; $($word:expr),+) => { words!($leaf, b' '; $($word),+) };
+    ($leaf:ident, $separator:literal; $($word:expr),+) => {{
+        $($leaf.push($separator); $word.append_to($leaf);)+
+    }};
+}
+
 /// The leaf of the record before `position`. Its index is `position.sequence - 1`.
 ///
 /// # Errors
 /// If the bytes are no record.
 pub fn render(secret: &SaltSecret, position: Position, stored: &[u8]) -> Result<String, LeafError> {
+    let mut leaf = Vec::with_capacity(128 + 2 * stored.len());
+    render_into(&mut leaf, secret, position, stored)?;
+    Ok(String::from_utf8(leaf).expect("a leaf is made of text"))
+}
+
+/// As [`render`], but replaces the contents of `leaf`.
+#[doc(hidden)]
+pub fn render_into(
+    leaf: &mut Vec<u8>,
+    secret: &SaltSecret,
+    position: Position,
+    stored: &[u8],
+) -> Result<(), LeafError> {
     let record = plain::read(stored).map_err(|_| LeafError::UnknownRecord)?;
     // With the stamp, a record that takes an abandoned one's index after a restore gets another salt.
     let input = [(position.sequence - 1).to_le_bytes(), position.at.to_le_bytes()];
-    let salt = blake3::keyed_hash(&secret.0, input.as_flattened()).to_hex();
-    Ok(with_salt(&salt[..32], position.at, &record, stored))
+    let hash = blake3::keyed_hash(&secret.0, input.as_flattened());
+    let digits = |byte: u8| [byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
+    let salt: [[u8; 2]; 16] = std::array::from_fn(|at| digits(hash.as_bytes()[at]));
+    leaf.clear();
+    leaf.extend_from_slice(salt.as_flattened());
+    after_salt(leaf, position.at, &record, stored);
+    Ok(())
 }
 
-fn with_salt(salt: &str, at: Stamp, record: &Record, stored: &[u8]) -> String {
-    let mut leaf = String::with_capacity(128 + 2 * stored.len());
-    write!(leaf, "{salt} {at} {} ", Fields(record)).expect("a string takes any text");
+fn after_salt(leaf: &mut Vec<u8>, at: Stamp, record: &Record, stored: &[u8]) {
+    words!(leaf; at, record, "");
     if leaf.len() + stored.len().div_ceil(3) * 4 < LEAF_BYTES_MAX {
-        BASE64_STANDARD.encode_string(stored, &mut leaf);
+        append_base64(leaf, stored);
     } else {
-        leaf.push_str(DETACHED);
-        BASE64_STANDARD.encode_string(digest(&SHA256, stored), &mut leaf);
+        DETACHED.append_to(leaf);
+        append_base64(leaf, digest(&SHA256, stored).as_ref());
     }
-    leaf.push('\n');
-    leaf
+    leaf.push(b'\n');
+}
+
+fn append_base64(leaf: &mut Vec<u8>, bytes: &[u8]) {
+    let start = leaf.len();
+    leaf.resize(start + bytes.len().div_ceil(3) * 4, 0);
+    BASE64_STANDARD.encode_slice(bytes, &mut leaf[start..]).expect("the room is that of the padded text");
 }
 
 /// Whether the leaf holds only a hash of its record.
@@ -68,7 +98,9 @@ pub fn parse(leaf: &str, detached: Option<&[u8]>) -> Result<(Stamp, Record), Lea
         (Some(_), _) => return Err(LeafError::OtherRecord),
     };
     let record = plain::read(&stored).map_err(|_| LeafError::UnknownRecord)?;
-    if with_salt(salt, at, &record, &stored) == leaf { Ok((at, record)) } else { Err(LeafError::OtherFields) }
+    let mut expected = salt.as_bytes().to_vec();
+    after_salt(&mut expected, at, &record, &stored);
+    if expected == leaf.as_bytes() { Ok((at, record)) } else { Err(LeafError::OtherFields) }
 }
 
 /// Each message continues a sentence whose subject is the leaf.
@@ -84,49 +116,76 @@ pub enum LeafError {
     OtherRecord,
 }
 
-/// A record's kind and readable fields.
-struct Fields<'a>(&'a Record);
+/// Part of a leaf. Every replica renders every record, so this avoids `fmt`.
+trait Text {
+    fn append_to(&self, leaf: &mut Vec<u8>);
+}
 
-impl fmt::Display for Fields<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Record::Open { checkpoint, transit } => {
-                write!(f, "open {} {} {transit}", checkpoint.postings, checkpoint.hex())
+impl Text for str {
+    #[inline]
+    fn append_to(&self, leaf: &mut Vec<u8>) {
+        leaf.extend_from_slice(self.as_bytes());
+    }
+}
+
+macro_rules! decimal_text {
+    ($($number:ty),+) => {$(
+        impl Text for $number {
+            fn append_to(&self, leaf: &mut Vec<u8>) {
+                itoa::Buffer::new().format(*self).append_to(leaf);
             }
-            Record::Balances(balances) => {
-                f.write_str("balances")?;
-                balances.iter().try_for_each(|(account, balance)| write!(f, " {} {balance}", AccountName(*account)))
-            }
+        }
+    )+};
+}
+decimal_text!(u16, u32, u64, i64, i128);
+
+/// The kind and the readable fields.
+impl Text for Record {
+    fn append_to(&self, leaf: &mut Vec<u8>) {
+        kind(self).append_to(leaf);
+        match self {
+            Record::Open { checkpoint, transit } => words!(leaf; checkpoint.postings, checkpoint.hex(), transit),
+            Record::Balances(balances) => balances.iter().for_each(|(account, balance)| words!(leaf; account, balance)),
             Record::Post(postings) => {
-                f.write_str("post")?;
-                postings.iter().try_for_each(|posting| {
-                    write!(f, " {} {} {}", AccountName(posting.debit), AccountName(posting.credit), posting.amount.0)
-                })
+                postings.iter().for_each(|post| words!(leaf; post.debit, post.credit, post.amount.0))
             }
             Record::Order { account, order, .. } => {
                 let OrderView { order, market, runner, side, price, size, reference, index, .. } = order;
-                let (side, size, reference) = (side_name(*side), size.0, reference.as_str());
-                write!(f, "order {order} {account} {market} {runner} {side} {price} {size} {reference} {index}")
+                words!(leaf; order.0, account.0, market.0, runner.0, side_name(*side), price, size.0);
+                words!(leaf; reference.as_str(), index);
             }
             Record::Fill(Fill { account, market, runner, position, order, side, price, size, taker, .. }) => {
-                let (side, size, role) = (side_name(*side), size.0, if *taker { "taker" } else { "maker" });
-                write!(f, "fill {order} {account} {market} {runner} {side} {price} {size} {position} {role}")
+                words!(leaf; order.0, account.0, market.0, runner.0, side_name(*side), price, size.0);
+                words!(leaf; position, if *taker { "taker" } else { "maker" });
             }
-            Record::Cut { audit, checkpoint } => write!(f, "cut {audit} {} {}", checkpoint.postings, checkpoint.hex()),
-            Record::Market(_) => f.write_str("market"),
-            Record::Account { .. } => f.write_str("account"),
-            Record::Event(_) => f.write_str("event"),
-            Record::Act(_) => f.write_str("act"),
-            Record::Login { .. } => f.write_str("login"),
-            Record::Limit { .. } => f.write_str("limit"),
-            Record::Case(_) => f.write_str("case"),
-            Record::Payment { .. } => f.write_str("payment"),
-            Record::CashOut(_) => f.write_str("cash_out"),
+            Record::Cut { audit, checkpoint } => words!(leaf; audit, checkpoint.postings, checkpoint.hex()),
             Record::Ticket(ticket) => {
-                write!(f, "ticket {} {} {} {}", ticket.ticket, ticket.account, ticket.stake.0, ticket.paid.0)?;
-                ticket.legs.iter().try_for_each(|leg| write!(f, " {} {} {}", leg.market, leg.runner, leg.price))
+                words!(leaf; ticket.ticket.0, ticket.account.0, ticket.stake.0, ticket.paid.0);
+                ticket.legs.iter().for_each(|leg| words!(leaf; leg.market.0, leg.runner.0, leg.price));
             }
+            _ => {}
         }
+    }
+}
+
+fn kind(record: &Record) -> &'static str {
+    match record {
+        Record::Open { .. } => "open",
+        Record::Balances(_) => "balances",
+        Record::Post(_) => "post",
+        Record::Order { .. } => "order",
+        Record::Fill(_) => "fill",
+        Record::Cut { .. } => "cut",
+        Record::Market(_) => "market",
+        Record::Account { .. } => "account",
+        Record::Event(_) => "event",
+        Record::Act(_) => "act",
+        Record::Login { .. } => "login",
+        Record::Limit { .. } => "limit",
+        Record::Case(_) => "case",
+        Record::Payment { .. } => "payment",
+        Record::CashOut(_) => "cash_out",
+        Record::Ticket(_) => "ticket",
     }
 }
 
@@ -138,27 +197,39 @@ pub fn side_name(side: Side) -> &'static str {
     }
 }
 
+impl Text for Account {
+    fn append_to(&self, leaf: &mut Vec<u8>) {
+        let mut name = |kind: &str, numbers: &[u64]| {
+            kind.append_to(leaf);
+            numbers.iter().for_each(|number| words!(leaf, b':'; number));
+        };
+        match *self {
+            Account::External => name("external", &[]),
+            Account::Provider(provider) => name(&["provider:", provider.name()].concat(), &[]),
+            Account::Payout(account) => name("payout", &[account.0]),
+            Account::Wallet(account) => name("wallet", &[account.0]),
+            Account::Owed(account) => name("owed", &[account.0]),
+            Account::Margin(market, account) => name("margin", &[market.0, account.0]),
+            Account::Held(market, account) => name("held", &[market.0, account.0]),
+            Account::Clearing(market) => name("clearing", &[market.0]),
+            Account::Commission => name("commission", &[]),
+            Account::Rounding => name("rounding", &[]),
+            Account::Transit { from, to } => name("transit", &[from.0.into(), to.0.into()]),
+            Account::Cross => name("cross", &[]),
+            Account::Ticket(ticket, account) => name("ticket", &[ticket.0, account.0]),
+            Account::Book => name("book", &[]),
+        }
+    }
+}
+
 /// A ledger account as leaves name it, such as `wallet:1001`.
 #[derive(Clone, Copy, Debug)]
 pub struct AccountName(pub Account);
 
 impl fmt::Display for AccountName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Account::External => f.write_str("external"),
-            Account::Provider(provider) => write!(f, "provider:{}", provider.name()),
-            Account::Payout(account) => write!(f, "payout:{account}"),
-            Account::Wallet(account) => write!(f, "wallet:{account}"),
-            Account::Owed(account) => write!(f, "owed:{account}"),
-            Account::Margin(market, account) => write!(f, "margin:{market}:{account}"),
-            Account::Held(market, account) => write!(f, "held:{market}:{account}"),
-            Account::Clearing(market) => write!(f, "clearing:{market}"),
-            Account::Commission => f.write_str("commission"),
-            Account::Rounding => f.write_str("rounding"),
-            Account::Transit { from, to } => write!(f, "transit:{}:{}", from.0, to.0),
-            Account::Cross => f.write_str("cross"),
-            Account::Ticket(ticket, account) => write!(f, "ticket:{ticket}:{account}"),
-            Account::Book => f.write_str("book"),
-        }
+        let mut name = Vec::new();
+        self.0.append_to(&mut name);
+        f.write_str(&String::from_utf8_lossy(&name))
     }
 }

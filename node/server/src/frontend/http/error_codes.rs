@@ -286,6 +286,7 @@ const ROWS: &[Row] = &[
     ("decommission_node", &[], NODE_CHANGE),
     ("update_node", &[], NODE_CHANGE),
     ("update_cluster_settings", &[], &[CHANGE_REFUSED]),
+    ("rebalance_cluster", &[], &[CHANGE_REFUSED]),
     ("forecast", &[], &[]),
     ("add_calendar_entry", &[], &[]),
     ("remove_calendar_entry", &[], &[NOT_FOUND]),

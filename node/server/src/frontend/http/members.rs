@@ -33,6 +33,7 @@ pub(super) async fn serve(api: &Api, route: MemberRoute, input: &Input<'_>) -> R
         MemberRoute::Decommission => of_state(Change::Decommission)?,
         MemberRoute::Update => Some((update(node(input)?, input.json()?)?, false)),
         MemberRoute::Configure => Some((configure(input.json()?), false)),
+        MemberRoute::Rebalance => Some((Change::Rebalance, input.json::<ChangeMemberState>()?.dry_run)),
     };
     let changed = match change {
         Some((change, is_dry_run)) => Some(membership.change(change, is_dry_run).await.map_err(problem)?),

@@ -4,13 +4,14 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 use bytes::Bytes;
 use hyper::Method;
+use serde_json::value::{RawValue, to_raw_value};
 use utoipa::{
     ToSchema,
     openapi::{
         ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, HttpMethod, InfoBuilder, KnownFormat, LicenseBuilder,
-        OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
+        OpenApi, OpenApiBuilder, Paths, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
         extensions::ExtensionsBuilder,
-        path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItem},
+        path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
         request_body::RequestBodyBuilder,
         schema::{Object, ObjectBuilder, OneOfBuilder, Schema, SchemaType, Type},
         security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
@@ -71,23 +72,39 @@ const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), 
 const SPELLINGS: &str = "In a request, `null` for an optional field is the same as leaving it out, a time may be \
     RFC 3339 text, and a path may end in a slash. Every `GET` route also answers `HEAD`.";
 
-/// The document as it is served.
-pub(super) static JSON: LazyLock<Bytes> = LazyLock::new(|| document().to_json().unwrap_or_default().into());
+/// The [`document`] as it is served. Each operation becomes text at once: together their models take 25 MB, which
+/// would stay resident.
+pub(super) static JSON: LazyLock<Bytes> = LazyLock::new(|| {
+    let mut paths: BTreeMap<&str, BTreeMap<String, Box<RawValue>>> = BTreeMap::new();
+    let rest = without_paths(|route, operation| {
+        let text = to_raw_value(&operation.build()).expect("plain data");
+        paths.entry(route.path).or_default().insert(route.method.as_str().to_lowercase(), text);
+    });
+    let paths = format!(r#""paths":{}"#, serde_json::to_string(&paths).expect("plain data"));
+    rest.to_json().expect("plain data").replacen(r#""paths":{}"#, &paths, 1).into()
+});
 
 /// Builds the document.
 pub fn document() -> OpenApi {
-    let mut schemas = Schemas::default();
-    let error = schemas.add::<ErrorBody>();
-    let mut paths = PathsBuilder::new();
-    for route in ROUTES {
+    let mut paths = Paths::new();
+    let mut document = without_paths(|route, operation| {
         let method = match route.method.as_str() {
             "GET" => HttpMethod::Get,
             "PUT" => HttpMethod::Put,
             "DELETE" => HttpMethod::Delete,
             _ => HttpMethod::Post,
         };
-        paths = paths.path(route.path, PathItem::new(method, operation(route, &mut schemas, &error)));
-    }
+        paths.add_path_operation(route.path, vec![method], operation);
+    });
+    document.paths = paths;
+    document
+}
+
+/// The rest of the document, after `take` has got each operation.
+fn without_paths(mut take: impl FnMut(&Route, OperationBuilder)) -> OpenApi {
+    let mut schemas = Schemas::default();
+    let error = schemas.add::<ErrorBody>();
+    ROUTES.iter().for_each(|route| take(route, operation(route, &mut schemas, &error)));
     let mut components =
         ComponentsBuilder::new().security_scheme("token", SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)));
     components = components.parameter(REQUEST_ID.as_str(), request_id()).header(REQUEST_ID.as_str(), response_id());
@@ -100,7 +117,7 @@ pub fn document() -> OpenApi {
         .description(Some([DESCRIPTION, REFERENCE_SCOPE, SPELLINGS].join("\n\n")))
         .license(Some(LicenseBuilder::new().name("MIT OR Apache-2.0").build()))
         .build();
-    OpenApiBuilder::new().info(info).paths(paths.build()).components(Some(components.build())).build()
+    OpenApiBuilder::new().info(info).components(Some(components.build())).build()
 }
 
 fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuilder {

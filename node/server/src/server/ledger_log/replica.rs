@@ -89,9 +89,10 @@ impl Replica {
     }
 
     fn add(&self, page: &Page) -> Result<(), LogError> {
-        let state = &mut *self.state.borrow_mut();
+        let (state, mut leaf) = (&mut *self.state.borrow_mut(), Vec::new());
         for (position, stored) in page.records() {
-            if state.tree.push(record_hash(self.leaf(position, stored)?.as_bytes())).is_some() {
+            leaf::render_into(&mut leaf, &self.secret, position, stored).map_err(|_| UNAVAILABLE)?;
+            if state.tree.push(record_hash(&leaf)).is_some() {
                 state.stamps.push(position.at);
             }
             state.end = position;

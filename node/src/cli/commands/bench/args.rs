@@ -26,6 +26,8 @@ pub enum ModeArg {
     Memory,
     /// Measure how much one account slows the others with each operation. Needs --embedded.
     Neighbour,
+    /// Makers, takers, readers and followers, mostly on five hot markets. With --embedded it uses TLS.
+    Mix,
 }
 
 /// Measure a cluster's throughput, latency and resource use per bet.
@@ -49,6 +51,7 @@ Examples:
   stakehold bench --embedded --clients 64 --duration 20s
   stakehold bench --embedded --rate 1000,2000,4000 --plot latency.svg
   stakehold bench --embedded --mode surge
+  stakehold bench --embedded --mode mix --nodes 5
   stakehold bench --embedded --mode feed --followers 1000 --rate 100
   stakehold bench --target http://127.0.0.1:8081 --wallets 1000 --markets 10 --json")]
 pub struct BenchArgs {
@@ -59,9 +62,9 @@ pub struct BenchArgs {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=200))]
     pub batch: u32,
     /// Number of funded accounts that bet. With --mode api the default is 200 and the maximum 10000; with --mode
-    /// memory the default is 100, and with --mode neighbour 10000.
+    /// memory the default is 100, and with --mode neighbour or mix 10000.
     #[arg(default_value_if("mode", "api", "200"), default_value_if("mode", "memory", "100"))]
-    #[arg(default_value_if("mode", "neighbour", "10000"))]
+    #[arg(default_value_if("mode", "neighbour", "10000"), default_value_if("mode", "mix", "10000"))]
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..WALLETS_SPAN))]
     pub wallets: u64,
     /// Number of open markets to bet on. With --mode memory: markets per round, by default 10.
@@ -83,11 +86,11 @@ pub struct BenchArgs {
     /// Seed of the random workload.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Start a temporary cluster of three processes, with fsync on.
+    /// Start a temporary cluster of local processes, with fsync on.
     #[arg(long)]
     pub embedded: bool,
-    /// Cells of the embedded cluster: a power of two.
-    #[arg(long, default_value_t = 16)]
+    /// Cells of the embedded cluster: a power of two. The default is that of `init`: 16 for three nodes.
+    #[arg(long, default_value_t = 16, hide_default_value = true)]
     pub cells: u16,
     /// URL of any node. Defaults to STAKEHOLD_URL, then to the local `dev` cluster.
     #[arg(long, value_name = "URL", conflicts_with = "embedded")]
@@ -103,6 +106,9 @@ pub struct BenchArgs {
 // Further flags: `BenchArgs` is public and cannot gain fields. Clap would show a doc comment as the command's.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct BenchOptions {
+    /// Nodes of the embedded cluster, from 3 to 32. [default: 3]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(3..=32))]
+    pub nodes: Option<u16>,
     /// Raft groups of the embedded cluster. The default is that of `init`: one per node.
     #[arg(long, value_name = "N")]
     pub groups: Option<u16>,
@@ -138,7 +144,7 @@ pub(super) struct BenchOptions {
     /// With --mode memory: rounds of betting and settling. The default is 10.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub rounds: Option<u32>,
-    /// With --mode feed: followers of the market, each on its own connection. The default is 1000.
+    /// With --mode feed or mix: followers, each on its own connection. The default is 1000, and with mix 100.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=20_000))]
     pub followers: Option<u32>,
     /// With --mode neighbour: only these operations, by their `operationId` in /openapi.json.

@@ -6,9 +6,10 @@ use clap::{ArgMatches, Args, FromArgMatches, error::ErrorKind, parser::ValueSour
 
 use super::args::{
     BenchArgs, BenchOptions,
-    ModeArg::{self, Api, Failover, Feed, Http, Memory, Neighbour, Quic, Settle, Surge},
+    ModeArg::{self, Api, Failover, Feed, Http, Memory, Mix, Neighbour, Quic, Settle, Surge},
     Protocol, TokensArg,
 };
+use crate::cli::commands::init::cells_for;
 use crate::tools::bench::{
     exchange_api::WALLETS_MAX,
     modes::{check_length, settle, surge},
@@ -25,9 +26,9 @@ const MEMORY_BETS_MAX: u64 = 100_000_000;
 /// Flags that only some modes take.
 const FLAGS: &[(&[&str], &[ModeArg])] = &[
     (&["batch", "in_flight", "to_leader"], &[Http, Quic, Api, Surge, Settle, Failover]),
-    (&["wallets", "markets"], &[Http, Quic, Api, Surge, Settle, Failover, Memory, Neighbour]),
-    (&["duration", "warm_up"], &[Http, Quic, Api, Feed, Surge, Settle, Failover, Neighbour]),
-    (&["clients"], &[Http, Quic, Api, Surge]),
+    (&["wallets", "markets"], &[Http, Quic, Api, Surge, Settle, Failover, Memory, Neighbour, Mix]),
+    (&["duration", "warm_up"], &[Http, Quic, Api, Feed, Surge, Settle, Failover, Neighbour, Mix]),
+    (&["clients"], &[Http, Quic, Api, Surge, Mix]),
     (&["rate"], &[Http, Quic, Api, Feed, Settle, Failover, Neighbour]),
     (&["tokens"], &[Http, Quic, Surge, Settle, Failover]),
     (&["plot"], &[Http, Quic, Api]),
@@ -36,7 +37,7 @@ const FLAGS: &[(&[&str], &[ModeArg])] = &[
     (&["bets"], &[Settle, Memory, Neighbour]),
     (&["operations"], &[Neighbour]),
     (&["rounds"], &[Memory]),
-    (&["followers"], &[Feed]),
+    (&["followers"], &[Feed, Mix]),
 ];
 
 /// A checked command line.
@@ -48,7 +49,14 @@ pub(crate) struct BenchCommand {
 
 impl BenchCommand {
     /// `is_given` tells whether the flag with this field name was typed.
-    pub(super) fn new(args: BenchArgs, options: BenchOptions, is_given: impl Fn(&str) -> bool) -> Result<Self, String> {
+    pub(super) fn new(
+        mut args: BenchArgs,
+        options: BenchOptions,
+        is_given: impl Fn(&str) -> bool,
+    ) -> Result<Self, String> {
+        if let Some(nodes) = options.nodes.filter(|_| !is_given("cells")) {
+            args.cells = cells_for(nodes);
+        }
         let command = Self { args, options };
         command.check_flags(is_given)?;
         command.check_sizes()?;
@@ -58,7 +66,7 @@ impl BenchCommand {
     pub(super) fn protocol(&self) -> Protocol {
         self.options.protocol.unwrap_or(match self.args.mode {
             Http | Settle | Failover | Neighbour => Protocol::Http,
-            Quic | Feed | Surge | Memory => Protocol::Quic,
+            Quic | Feed | Surge | Memory | Mix => Protocol::Quic,
             Api => Protocol::Api,
         })
     }
@@ -67,7 +75,7 @@ impl BenchCommand {
         match self.args.mode {
             Http | Quic | Api => !self.options.rate.is_empty(),
             Surge | Settle | Failover | Neighbour => true,
-            Feed | Memory => false,
+            Feed | Memory | Mix => false,
         }
     }
 
@@ -106,6 +114,7 @@ impl BenchCommand {
             format!("--mode {mode} needs --embedded."),
         )?;
         refuse(options.groups.is_some() && !args.embedded, "--groups needs --embedded.")?;
+        refuse(options.nodes.is_some() && !args.embedded, "--nodes needs --embedded.")?;
         refuse(rates > 0 && is_given("clients"), "With --rate there are no --clients; use --in-flight.")?;
         refuse(options.in_flight.is_some() && !self.is_open_loop(), "--in-flight needs --rate; use --clients.")?;
         refuse(rates > 1 && !matches!(args.mode, Http | Quic | Api), format!("--mode {mode} takes one --rate."))?;
@@ -143,6 +152,10 @@ impl BenchCommand {
             Surge => self.options.max_rate.map(surge::total_rate).map_or(Ok(()), check),
             Settle => check_length(self.rate(), batch, settle::length_max(duration).max(warm_up)),
             Failover => check(self.rate()),
+            Mix => refuse(
+                !self.args.embedded && wallets > REVOCABLE_MAX,
+                format!("--mode mix has to revoke each token; use at most {REVOCABLE_MAX} --wallets, or --embedded."),
+            ),
             // The neighbour takes one more account.
             Neighbour => refuse(wallets + 1 >= WALLETS_SPAN, "--mode neighbour needs fewer --wallets."),
             Memory => {
@@ -211,6 +224,8 @@ mod tests {
             ("--mode memory", "needs --embedded"),
             ("--mode neighbour", "needs --embedded"),
             ("--groups 1", "needs --embedded"),
+            ("--nodes 5", "needs --embedded"),
+            ("--mode mix --wallets 10001", "at most 10000"),
             ("--rate 5 --clients 2", "use --in-flight"),
             ("--in-flight 2", "needs --rate"),
             ("--mode settle --rate 1,2", "one --rate"),

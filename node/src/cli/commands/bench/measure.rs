@@ -18,7 +18,7 @@ use crate::{
         exchange_api::Access,
         feed,
         load::{Load, OpenLoop, Pace},
-        modes::{Bench, failover, memory, neighbour, settle, surge, throughput},
+        modes::{Bench, failover, memory, mix, neighbour, settle, surge, throughput},
         run::Progress,
         setup::set_up_with_progress,
         transport::{Transport, Wire},
@@ -57,6 +57,9 @@ fn in_flight(command: &BenchCommand, nodes: usize) -> Result<u32, String> {
 
 async fn conditions(command: &BenchCommand, site: &Site) -> Conditions {
     let (protocol, tokens) = match command.protocol() {
+        _ if command.args.mode == ModeArg::Mix => {
+            (if site.target.http.starts_with("https:") { "https" } else { "http" }, "account")
+        }
         Protocol::Http if command.uses_account_tokens() => ("http", "account"),
         Protocol::Quic if has_quic(&site.target) => ("quic", "operator"),
         Protocol::Http | Protocol::Quic => ("http", "operator"),
@@ -105,6 +108,10 @@ impl Run<'_> {
                     neighbour::Options { open, bets: command.bets(), operations: &command.options.operations };
                 Outcome::Neighbour(neighbour::run(&self.set_up(markets).await?, &site.target, options).await?.into())
             }
+            ModeArg::Mix => {
+                let options = mix::Options { clients, followers: command.options.followers.unwrap_or(100) };
+                Outcome::Mix(mix::run(&self.set_up(markets).await?, &site.tokens, options).await?.into())
+            }
             ModeArg::Memory => {
                 let nodes = HttpClient::for_each_node(std::slice::from_ref(&site.target))?;
                 let options = memory::Options { rounds: command.rounds(), markets, bets: command.bets() };
@@ -147,6 +154,6 @@ impl Run<'_> {
             leaders.refresh().await;
         }
         let load = Load::new(Transport::new(wire, leaders, workload), batch);
-        Ok(Bench { target, groups, load, duration, warm_up, progress })
+        Ok(Bench { target, groups, pids: site.pids(), load, duration, warm_up, progress })
     }
 }

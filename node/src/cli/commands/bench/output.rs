@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::tools::bench::{
     feed,
-    modes::{failover, memory, neighbour, settle, surge, throughput::Measurement},
+    modes::{failover, memory, mix, neighbour, settle, surge, throughput::Measurement},
     plot::Plot,
 };
 
@@ -28,6 +28,7 @@ pub(super) enum Outcome {
     Settle(Box<settle::Report>),
     Failover(Box<failover::Report>),
     Memory(memory::Report),
+    Mix(Box<mix::Report>),
     Neighbour(Box<neighbour::Report>),
 }
 
@@ -50,6 +51,7 @@ impl Output {
             Outcome::Settle(report) => report.checks.verdict(),
             Outcome::Failover(report) => report.verdict(),
             Outcome::Memory(report) => report.checks.verdict(),
+            Outcome::Mix(report) => report.checks.verdict(),
             Outcome::Neighbour(report) => report.checks.verdict(),
         }
     }
@@ -71,6 +73,7 @@ impl fmt::Display for Output {
             Outcome::Settle(report) => writeln!(f, "{report}"),
             Outcome::Failover(report) => writeln!(f, "{report}"),
             Outcome::Memory(report) => writeln!(f, "{report}"),
+            Outcome::Mix(report) => writeln!(f, "{report}"),
             Outcome::Neighbour(report) => writeln!(f, "{report}"),
         }?;
         let Conditions { protocol, tokens, to_leader, groups } = self.conditions;

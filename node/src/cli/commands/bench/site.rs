@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, net::SocketAddr, rc::Rc};
 
-use super::{BenchArgs, BenchCommand, args::Protocol};
+use super::{BenchArgs, BenchCommand, ModeArg, args::Protocol};
 use crate::{
     cli::commands::replay::{embedded_with, find_cluster},
     client::{
@@ -13,7 +13,7 @@ use crate::{
     sys::files,
     tools::{
         bench::{run::Target as BenchTarget, tokens::Tokens},
-        harness::{Cluster, Node, SPARE_ADDRESS},
+        harness::{Cluster, Node, SPARE_ADDRESS, TLS},
     },
 };
 
@@ -28,8 +28,13 @@ pub(super) struct Site {
 
 impl Site {
     pub async fn embedded(command: &BenchCommand) -> Result<Self, String> {
-        let setting = (command.protocol() == Protocol::Api).then_some(("LISTEN_EXCHANGE_API", SPARE_ADDRESS));
-        let cluster = embedded_with(command.args.cells, command.options.groups, setting.as_slice()).await?;
+        let setting = match command.args.mode {
+            ModeArg::Api => Some(("LISTEN_EXCHANGE_API", SPARE_ADDRESS)),
+            ModeArg::Mix => Some(TLS),
+            _ => None,
+        };
+        let BenchCommand { args, options } = command;
+        let cluster = embedded_with(options.nodes.unwrap_or(3), args.cells, options.groups, setting.as_slice()).await?;
         let (target, api_nodes) = (cluster.target(), cluster.nodes().iter().map(Node::spare).collect());
         let processes = Some(Rc::new(RefCell::new(cluster)));
         let measured = bench_target(&target, command.protocol(), processes.clone())?;
@@ -49,11 +54,29 @@ impl Site {
             return Err(needs_dev("--to-leader"));
         }
         if protocol == Protocol::Quic && command.is_open_loop() && !has_quic(&target) {
-            let flag = if args.mode == super::ModeArg::Quic { "--mode" } else { "--protocol" };
+            let flag = if args.mode == ModeArg::Quic { "--mode" } else { "--protocol" };
             return Err(format!("The cluster's CA or QUIC address is not known; use {flag} http."));
         }
         let measured = bench_target(&target, protocol, None)?;
         Ok(Self { tokens: Tokens::new(&target), target, measured, api_nodes, processes: None })
+    }
+
+    /// Kills an embedded cluster. The nodes of an instrumented build are stopped instead, because they write their
+    /// profiles when they exit.
+    pub async fn end(self) {
+        drop(self.measured);
+        let cluster = self.processes.and_then(Rc::into_inner).map(RefCell::into_inner);
+        if let Some(mut cluster) = cluster.filter(|_| std::env::var_os("LLVM_PROFILE_FILE").is_some()) {
+            for node in 0..cluster.nodes().len() {
+                cluster.stop(node).await;
+            }
+        }
+    }
+
+    /// Empty unless the cluster is embedded.
+    pub fn pids(&self) -> Vec<u32> {
+        let of = |cluster: &Rc<RefCell<Cluster>>| cluster.borrow().nodes().iter().filter_map(Node::pid).collect();
+        self.processes.as_ref().map(of).unwrap_or_default()
     }
 
     /// Kills the process of the node with this id.
@@ -112,8 +135,8 @@ mod tests {
     #[tokio::test]
     async fn an_invalid_layout_is_refused_before_start_up() {
         let says = "--cells: 3 cells: choose a power of two between 1 and 1024.";
-        assert_eq!(embedded_with(3, None, &[]).await.unwrap_err(), says);
-        assert!(embedded_with(4, Some(5), &[]).await.unwrap_err().starts_with("--groups: 5 groups"));
+        assert_eq!(embedded_with(3, 3, None, &[]).await.unwrap_err(), says);
+        assert!(embedded_with(3, 4, Some(5), &[]).await.unwrap_err().starts_with("--groups: 5 groups"));
     }
 
     #[tokio::test]

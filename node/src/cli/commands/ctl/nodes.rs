@@ -62,6 +62,14 @@ Example:
         #[command(flatten)]
         wait: WaitArgs,
     },
+    /// Give each storage node its share of the cells, now and after every change. Bets continue meanwhile.
+    Rebalance {
+        /// Only show where the present groups would go.
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
     /// Print a token for a node's successor. The node begins to leave when the successor joins.
     Replace {
         #[command(flatten)]
@@ -104,7 +112,12 @@ pub struct TokenLife {
 pub(super) async fn run(session: &Session<'_>, command: NodesCommand) -> Result<Output, ClientError> {
     let client = MemberClient::new(session.targets)?;
     let members = client.list().await?;
-    session.writes().any = !matches!(command, NodesCommand::List | NodesCommand::Decommission { dry_run: true, .. });
+    session.writes().any = !matches!(
+        command,
+        NodesCommand::List
+            | NodesCommand::Decommission { dry_run: true, .. }
+            | NodesCommand::Rebalance { dry_run: true, .. }
+    );
     match command {
         NodesCommand::List => Ok(Output::with_body(text::nodes(&members), &members)),
         NodesCommand::Token { revoke_all: true, .. } => {
@@ -135,6 +148,13 @@ pub(super) async fn run(session: &Session<'_>, command: NodesCommand) -> Result<
                 return Ok(Output::with_body(text::departure(&changed, node), &changed));
             }
             wait.follow(session, &client, changed, Goal::Removed(node)).await
+        }
+        NodesCommand::Rebalance { dry_run, wait } => {
+            let changed = client.rebalance(dry_run).await?;
+            if dry_run {
+                return Ok(Output::with_body(format!("{}\nNothing was changed.", text::moves(&changed)), &changed));
+            }
+            wait.follow(session, &client, changed, Goal::Settled).await
         }
         NodesCommand::Set { node, zone, quic, http, wait } => {
             let (node, moves_replicas) = (node.find(&members)?.node, zone.is_some());

@@ -26,7 +26,7 @@ fn args(dir: &Path, flags: &str) -> InitArgs {
 fn make_from(dir: &Path, flags: &str) -> Result<NewCluster, String> {
     let line = ["init", "--dir", dir.to_str().unwrap()].into_iter().chain(flags.split_whitespace());
     let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
-    let InitCommand { args, options } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
+    let InitCommand { args, options, .. } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
     make_with(&args, &options, NOW, &SystemEntropy)
 }
 

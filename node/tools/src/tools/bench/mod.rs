@@ -5,11 +5,13 @@
 //! - `load`: sends the bets in a closed or an open loop, and keeps a `sample` of each call. `fill` fills one market.
 //! - `transport`: sends one call natively, or with the clients in [`http`] and `exchange_api`.
 //! - `verify`: finds the acknowledged bets again and audits the books.
-//! - `counters`: samples the cluster's counters. [`report`] holds the results, and `plot` draws them.
+//! - `counters`: samples the cluster's counters, and `cost` the kernel's.
+//! - [`report`] holds the results, and `plot` draws them.
 //! - [`feed`]: measures the latency of a market's feed instead.
 //!
 //! Starting a cluster is the job of [`harness`](super::harness).
 
+mod cost;
 mod counters;
 #[doc(hidden)]
 pub mod exchange_api;

@@ -70,6 +70,6 @@ pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) ->
         Mode::Quic => Wire::shared(target),
     };
     let load = Load::new(Transport::new(wire, None, workload), batch);
-    let bench = Bench { target, groups: None, load, duration, warm_up, progress };
+    let bench = Bench { target, groups: None, pids: Vec::new(), load, duration, warm_up, progress };
     Ok(throughput::run(&bench, Pace::Closed { clients }).await?.report)
 }

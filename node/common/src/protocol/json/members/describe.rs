@@ -52,6 +52,7 @@ impl Members {
             settled: topology.is_settled() && changing(topology, reports).is_empty(),
             steps_left: topology.steps_left(),
             settings: (&topology.settings).into(),
+            balanced: topology.is_balanced(),
             nodes: topology.nodes.iter().map(member).collect(),
             groups: topology.groups.iter().map(group).collect(),
             moves: topology.groups.iter().filter_map(|(group, plan)| task(*group, plan, stage(group))).collect(),

@@ -17,6 +17,7 @@ pub enum MemberRoute {
     Decommission,
     Update,
     Configure,
+    Rebalance,
 }
 
 const fn members(
@@ -90,6 +91,15 @@ pub(super) const UPDATE: Route = members(
     MemberRoute::Update,
 )
 .body::<UpdateMember>();
+
+pub(super) const REBALANCE: Route = members(
+    Method::POST,
+    "/v1/cluster/rebalance",
+    "rebalance_cluster",
+    "Give each storage node its share of the cells, now and after every change",
+    MemberRoute::Rebalance,
+)
+.body::<ChangeMemberState>();
 
 pub(super) const CONFIGURE: Route = members(
     Method::POST,

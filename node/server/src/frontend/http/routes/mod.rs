@@ -378,6 +378,7 @@ pub static ROUTES: &[Route] = &[
     members::DECOMMISSION,
     members::UPDATE,
     members::CONFIGURE,
+    members::REBALANCE,
     forecast::SHOW,
     forecast::ADD_ENTRY,
     forecast::REMOVE_ENTRY,

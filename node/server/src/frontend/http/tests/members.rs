@@ -58,6 +58,15 @@ async fn a_decommission_is_previewed_begun_and_shown_as_moves() {
 }
 
 #[tokio::test]
+async fn a_rebalance_can_be_previewed() {
+    let served = served().await;
+    for dry_run in [true, false] {
+        assert_eq!(post(&served, "rebalance", json!({"dry_run": dry_run})).await.1["balanced"], true);
+        assert_eq!(list(&served).await["balanced"], !dry_run);
+    }
+}
+
+#[tokio::test]
 async fn a_token_is_shown_once_and_listed_by_its_terms() {
     let served = served().await;
     let (status, mut issued) = post(&served, "join-tokens", json!({"role": "edge", "uses": 3, "ttl_s": 60})).await;

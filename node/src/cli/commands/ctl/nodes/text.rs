@@ -45,6 +45,7 @@ pub(super) fn moves(members: &Members) -> String {
     let settings = &members.settings;
     let facts = show::facts(&show::known([
         ("Replicas", Some(settings.replicas.to_string())),
+        ("Balanced", Some(if members.balanced { "yes" } else { "no; see `stakehold ctl nodes rebalance`" }.into())),
         ("Spread by", Some(show::word(settings.survive))),
         ("Primary region", settings.primary_region.clone()),
         ("Absent after", Some(format!("{} s", settings.absent_after_s))),

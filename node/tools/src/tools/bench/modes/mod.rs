@@ -3,6 +3,7 @@
 mod cancels;
 pub mod failover;
 pub mod memory;
+pub mod mix;
 pub mod neighbour;
 pub mod settle;
 pub mod surge;
@@ -24,6 +25,8 @@ pub struct Bench<'a> {
     pub target: &'a Target,
     /// The number of Raft groups, if known.
     pub groups: Option<u16>,
+    /// The processes of an embedded cluster.
+    pub pids: Vec<u32>,
     pub load: Load,
     pub duration: Duration,
     pub warm_up: Duration,

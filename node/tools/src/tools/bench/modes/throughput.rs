@@ -10,6 +10,7 @@ use super::Bench;
 use crate::{
     client::ClientError,
     tools::bench::{
+        cost::{Cost, Meters},
         counters::{Counters, cell_count, rss_mb_per_node},
         load::Pace,
         report::Report,
@@ -25,6 +26,8 @@ pub struct Measurement {
     pub report: Report,
     #[serde(flatten)]
     offered: Option<Offered>,
+    #[serde(flatten)]
+    cost: Option<Cost>,
 }
 
 /// The schedule of an open loop.
@@ -40,15 +43,17 @@ impl fmt::Display for Measurement {
         if let Some(Offered { rate, calls, unsent }) = self.offered {
             writeln!(f, "open loop at {rate} bets/s: {calls} calls were due, {unsent} of them not sent")?;
         }
-        self.report.fmt(f)
+        self.report.fmt(f)?;
+        self.cost.iter().try_for_each(|cost| write!(f, "\n{cost}"))
     }
 }
 
 pub async fn run(bench: &Bench<'_>, pace: Pace) -> Result<Measurement, ClientError> {
     bench.warm_up(pace).await;
     let before = Counters::take(bench.target).await?;
-    let started = Instant::now();
+    let (meters, started) = (Meters::read(&bench.pids), Instant::now());
     let samples = bench.load.run(pace, bench.duration).await;
+    let meters_after = Meters::read(&bench.pids);
     let after = Counters::take(bench.target).await?;
     let Checks { acknowledged, found, unasked, audit_sum, conserved, mut notes } = bench.check(&samples).await?;
 
@@ -97,7 +102,7 @@ pub async fn run(bench: &Bench<'_>, pace: Pace) -> Result<Measurement, ClientErr
         conserved,
         notes,
     };
-    Ok(Measurement { report, offered })
+    Ok(Measurement { report, offered, cost: Cost::between(meters, meters_after, acknowledged) })
 }
 
 /// The fraction of bets funded from outside their market's cell. Computed locally, since ids map to fixed cells.
