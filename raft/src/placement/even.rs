@@ -3,7 +3,7 @@
 //! It starts from the rendezvous placement and makes only changes that lower the sum of the squared loads, so it ends
 //! and moves little. Like that placement it must give the same result in every release.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Member, Placement, Spread, score};
 use crate::ids::{CellId, NodeId};
@@ -46,9 +46,22 @@ struct Load {
 
 impl Search<'_> {
     fn run(&mut self, nodes: &[NodeId]) {
-        while let Some(transfers) = self.improvement(&self.loads(nodes)) {
+        while self.pass(nodes) {}
+    }
+
+    /// Relieves the fullest node again and again. One that cannot be relieved rests until the next pass, because
+    /// finding that out takes longest. Returns whether anything has changed.
+    fn pass(&mut self, nodes: &[NodeId]) -> bool {
+        let (mut resting, mut has_changed, mut loads) = (BTreeSet::new(), false, self.loads(nodes));
+        while let Some(full) = loads.iter().rfind(|(node, _)| !resting.contains(node)) {
+            let Some(transfers) = self.relief(full, &loads) else {
+                resting.insert(full.0);
+                continue;
+            };
             self.placement.extend(transfers.into_iter().map(|transfer| (transfer.group, transfer.replicas)));
+            (has_changed, loads) = (true, self.loads(nodes));
         }
+        has_changed
     }
 
     /// In ascending order.
@@ -67,27 +80,26 @@ impl Search<'_> {
         loads
     }
 
-    /// Narrows the gap between two nodes: by passing a group on, by exchanging it for a smaller one, or by passing it
-    /// to a third node, which passes on one of the same size.
-    fn improvement(&self, loads: &[(NodeId, Load)]) -> Option<Vec<Transfer>> {
-        let pairs = || {
-            let all = loads.iter().rev().flat_map(|full| loads.iter().map(move |empty| (full, empty)));
-            all.filter(|(full, empty)| full.1.cells > empty.1.cells + 1)
-        };
-        let direct = pairs().find_map(|(full, empty)| {
-            let gap = full.1.cells - empty.1.cells;
-            self.transfers(full, empty.0).into_iter().find(|there| there.size < gap).map(|there| vec![there])
+    /// Narrows the gap between `full` and another node: by passing a group on, by exchanging it for a smaller one, or
+    /// by passing it to a third node, which passes one of the same size to the emptiest.
+    fn relief(&self, full: &(NodeId, Load), loads: &[(NodeId, Load)]) -> Option<Vec<Transfer>> {
+        let gap = |other: &(NodeId, Load)| full.1.cells.saturating_sub(other.1.cells);
+        let emptier = || loads.iter().filter(|other| gap(other) > 1);
+        let direct = emptier().find_map(|empty| {
+            self.transfers(full, empty.0).into_iter().find(|there| there.size < gap(empty)).map(|there| vec![there])
         });
         let exchange = || {
-            pairs().find_map(|(full, empty)| {
-                let narrows = |there: usize, back: usize| back < there && there - back < full.1.cells - empty.1.cells;
-                both(self.transfers(full, empty.0), self.transfers(empty, full.0), narrows)
+            emptier().find_map(|empty| {
+                let narrows = |there: usize, back: usize| back < there && there - back < gap(empty);
+                both(self.transfers(full, empty.0), || self.transfers(empty, full.0), narrows)
             })
         };
         let relay = || {
-            let (full, empty) = (loads.last()?, loads.first()?);
-            let narrows = |first: usize, second: usize| first == second && first < full.1.cells - empty.1.cells;
-            loads.iter().find_map(|third| both(self.transfers(full, third.0), self.transfers(third, empty.0), narrows))
+            let empty = emptier().next()?;
+            let narrows = |first: usize, second: usize| first == second && first < gap(empty);
+            loads
+                .iter()
+                .find_map(|third| both(self.transfers(full, third.0), || self.transfers(third, empty.0), narrows))
         };
         direct.or_else(exchange).or_else(relay)
     }
@@ -108,8 +120,8 @@ impl Search<'_> {
     /// The replicas once `to` has the role of `from`, if the constraints allow that.
     fn passed(&self, replicas: &[NodeId], from: NodeId, to: NodeId) -> Option<Vec<NodeId>> {
         let replace = |old: NodeId| {
-            let new: Vec<NodeId> = replicas.iter().map(|node| if *node == old { to } else { *node }).collect();
-            self.spread.is_kept(replicas, &new).then_some(new)
+            let new = || replicas.iter().map(|node| if *node == old { to } else { *node }).collect();
+            self.spread.allows_swap(replicas, old, to).then(new)
         };
         let mut new = match (self.role, replicas.contains(&to)) {
             (Role::Follower, true) => return None,
@@ -123,7 +135,12 @@ impl Search<'_> {
 }
 
 /// The first two transfers of different groups whose sizes fit.
-fn both(first: Vec<Transfer>, mut second: Vec<Transfer>, fit: impl Fn(usize, usize) -> bool) -> Option<Vec<Transfer>> {
+fn both(
+    first: Vec<Transfer>,
+    second: impl FnOnce() -> Vec<Transfer>,
+    fit: impl Fn(usize, usize) -> bool,
+) -> Option<Vec<Transfer>> {
+    let mut second = (!first.is_empty()).then(second)?;
     first.into_iter().find_map(|one| {
         let at = second.iter().position(|other| other.group != one.group && fit(one.size, other.size))?;
         Some(vec![one, second.swap_remove(at)])
@@ -136,15 +153,16 @@ impl Spread<'_> {
         nodes.iter().copied().filter(|node| self.primary.is_empty() || self.primary.contains(node)).collect()
     }
 
-    /// Whether the replicas `new` meet the constraints at least as well as `old`.
-    fn is_kept(&self, old: &[NodeId], new: &[NodeId]) -> bool {
-        let minority = (old.len() / 2).max(1);
-        let excess = |replicas: &[NodeId]| {
-            let domains: Vec<&str> = replicas.iter().filter_map(|node| self.domains.get(node).copied()).collect();
-            let earlier = |at: usize| domains[..at].iter().filter(|domain| **domain == domains[at]).count();
-            (0..domains.len()).filter(|at| earlier(*at) >= minority).count()
+    /// Whether the replicas meet the constraints at least as well with `new` in place of `old`.
+    fn allows_swap(&self, replicas: &[NodeId], old: NodeId, new: NodeId) -> bool {
+        let (minority, others) = ((replicas.len() / 2).max(1), || replicas.iter().filter(|node| **node != old));
+        let is_crowded = |node: NodeId| {
+            let crowds = |domain| others().filter(|other| self.domains.get(other) == Some(domain)).count() >= minority;
+            self.domains.get(&node).is_some_and(crowds)
         };
-        let primary = |replicas: &[NodeId]| replicas.iter().filter(|node| self.primary.contains(node)).count();
-        excess(new) <= excess(old) && primary(new) >= primary(old).min(minority)
+        let is_primary = |node: &NodeId| self.primary.contains(node);
+        let keeps_primary =
+            !is_primary(&old) || is_primary(&new) || others().filter(|node| is_primary(node)).count() >= minority;
+        keeps_primary && (!is_crowded(new) || is_crowded(old))
     }
 }

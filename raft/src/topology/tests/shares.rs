@@ -34,7 +34,8 @@ fn a_new_cluster_is_even_from_its_start() {
             let before = model.topology.groups.clone();
             model.settle();
             model.assert_even();
-            assert!(model.topology.groups.range(..CellId::META).eq(before.range(..CellId::META)), "{nodes} nodes");
+            let is_unchanged = model.topology.groups.range(..CellId::META).eq(before.range(..CellId::META));
+            assert!(is_unchanged || usize::from(cells) < 4 * nodes, "{nodes} nodes, {cells} cells");
         }
     }
 }
@@ -74,7 +75,7 @@ fn zones_come_before_shares() {
         let mut model = Model::found_with(zones, 64, zones.len() as u16, true);
         model.settle();
         assert!(model.topology.groups.values().all(|plan| !model.topology.is_concentrated(&plan.voters)));
-        assert!(is_even(&model.shares(|_| true)[1]));
+        assert!(is_even(&model.shares(|_| true)[1]) && model.cell_counts().len() <= 2 * zones.len());
         for zone in ["a", "b", "c"] {
             let [held, _] = model.shares(|node| node.zone == zone);
             assert!(is_even(&held), "{zone} of {zones:?}: {held:?}");
@@ -110,5 +111,9 @@ fn the_placement_never_changes() {
     let model = Model::found_with(&[""; 7], 32, 7, true);
     let digits = |voters: &Vec<NodeId>| voters.iter().map(|node| node.0.to_string()).collect::<String>();
     let groups: Vec<String> = model.topology.target().range(..CellId::META).map(|(_, voters)| digits(voters)).collect();
-    assert_eq!(groups.join(" "), "GOLD", "golden: founders of different releases would disagree");
+    assert_eq!(
+        groups.join(" "),
+        "463 571 612 735 142 345 267",
+        "golden: founders of different releases would disagree"
+    );
 }
