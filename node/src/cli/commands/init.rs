@@ -122,12 +122,13 @@ pub struct InitArgs {
 // Not doc comments, which clap would show instead of that of `InitArgs`.
 #[derive(Debug, Args)]
 pub(crate) struct InitCommand {
+    // First, because parsing `args` removes the flag from the matches.
+    #[command(flatten)]
+    pub cells: CellsGiven,
     #[command(flatten)]
     pub args: InitArgs,
     #[command(flatten)]
     pub options: InitOptions,
-    #[command(flatten)]
-    pub cells: CellsGiven,
 }
 
 impl InitCommand {
