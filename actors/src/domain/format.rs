@@ -132,6 +132,7 @@ pub const CUSTOMER_ALLOWANCES: u16 = 12;
 pub const BOUNDED_WORK: u16 = 12;
 
 /// Every node plans towards a balanced placement, if the topology asks for it.
+#[doc(hidden)]
 pub const BALANCED_PLACEMENT: u16 = 12;
 
 /// The newest format that this release supports.

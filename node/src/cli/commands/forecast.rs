@@ -71,8 +71,11 @@ fn bound(text: &str) -> Result<Minute, String> {
 
 fn positive(text: &str) -> Result<f64, &'static str> {
     let number = text.trim().parse().ok().filter(|number| *number > 0.0 && *number <= 1e9);
-    number.ok_or("give a number above 0 and up to 1000000000, with a decimal point and no unit, such as 0.35")
+    number.ok_or("give a number above 0 and up to 1000000000, without a unit or a comma")
 }
+
+/// The names of the totals in money and in energy.
+const COSTS: [[&str; 2]; 2] = [["cost", "fixed_cost"], ["kwh", "fixed_kwh"]];
 
 /// The report, with what its node-hours cost.
 #[derive(Serialize)]
@@ -85,10 +88,9 @@ struct Priced {
 
 impl Priced {
     fn new(report: Report, args: &BacktestArgs) -> Self {
-        let rates =
-            [(["cost", "fixed_cost"], args.price_per_hour), (["kwh", "fixed_kwh"], args.watts.map(|w| w / 1e3))];
+        let rates = COSTS.into_iter().zip([args.price_per_hour, args.watts.map(|watts| watts / 1e3)]);
         let mut costs = BTreeMap::new();
-        for (names, rate) in rates.into_iter().filter_map(|(names, rate)| Some((names, rate?))) {
+        for (names, rate) in rates.filter_map(|(names, rate)| Some((names, rate?))) {
             let totals =
                 [report.node_hours, report.fixed_node_hours].map(|hours| (hours as f64 * rate * 100.0).round());
             costs.extend(names.into_iter().zip(totals.map(|hundredths| hundredths / 100.0)));
@@ -145,6 +147,6 @@ fn text(Priced { report, costs }: &Priced) -> String {
         ("peak_nodes", report.peak_nodes.to_string()),
         ("fixed_node_hours", report.fixed_node_hours.to_string()),
     ];
-    facts.extend(costs.iter().map(|(name, total)| (*name, format!("{total:.2}"))));
+    facts.extend(COSTS.as_flattened().iter().filter_map(|name| Some((*name, format!("{:.2}", costs.get(name)?)))));
     show::facts(&facts).trim_end().to_owned()
 }

@@ -172,8 +172,9 @@ impl Args for CellsGiven {
 // Further flags. `InitArgs` is public and cannot gain fields.
 #[derive(Debug, Default, Args)]
 pub(crate) struct InitOptions {
-    /// Number of Raft groups that the cells share; they split when the cluster grows. The default is one per node, and
-    /// the limit one per cell. Fewer groups cost less CPU per bet; with more, an election pauses fewer markets.
+    /// Number of Raft groups that the cells share; they split when the cluster grows, or for even shares. The default
+    /// is one per node, and the limit one per cell. Fewer groups cost less CPU per bet; with more, an election pauses
+    /// fewer markets.
     #[arg(long, value_name = "N", conflicts_with = "renew")]
     pub groups: Option<u16>,
     /// The nodes' failure domains, as ZONE or REGION/ZONE, given to the nodes in turn. With three or more, no zone holds

@@ -145,7 +145,7 @@ pub(super) struct BenchOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub rounds: Option<u32>,
     /// With --mode feed or mix: followers, each on its own connection. The default is 1000, and with mix 100.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=20_000))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=20_000))]
     pub followers: Option<u32>,
     /// With --mode neighbour: only these operations, by their `operationId` in /openapi.json.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]

@@ -118,6 +118,7 @@ impl BenchCommand {
         refuse(rates > 0 && is_given("clients"), "With --rate there are no --clients; use --in-flight.")?;
         refuse(options.in_flight.is_some() && !self.is_open_loop(), "--in-flight needs --rate; use --clients.")?;
         refuse(rates > 1 && !matches!(args.mode, Http | Quic | Api), format!("--mode {mode} takes one --rate."))?;
+        refuse(args.mode == Feed && options.followers == Some(0), "--mode feed needs --followers of 1 or more.")?;
         refuse(rates > RATES_MAX, format!("--rate takes at most {RATES_MAX} rates."))?;
         if let Some(file) = &options.plot {
             refuse(rates < 2, "--plot needs two or more rates, such as --rate 1000,2000.")?;

@@ -150,9 +150,13 @@ pub(super) async fn run(session: &Session<'_>, command: NodesCommand) -> Result<
             wait.follow(session, &client, changed, Goal::Removed(node)).await
         }
         NodesCommand::Rebalance { dry_run, wait } => {
+            let silent = members.present().find(|node| node.role == NodeRole::Storage && !node.reachable);
+            if let Some(Member { node, .. }) = silent.filter(|_| !members.balanced) {
+                return Err(ClientError::Setup(format!("n{node} does not answer; start or decommission it first.")));
+            }
             let changed = client.rebalance(dry_run).await?;
             if dry_run {
-                return Ok(Output::with_body(format!("{}\nNothing was changed.", text::moves(&changed)), &changed));
+                return Ok(Output::with_body(text::preview(&changed), &changed));
             }
             wait.follow(session, &client, changed, Goal::Settled).await
         }

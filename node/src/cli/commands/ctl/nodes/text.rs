@@ -1,16 +1,19 @@
 //! The members, groups and moves as tables and sentences.
 
 use comfy_table::{Cell, Color};
-use stakehold_raft::topology::{NodeRole, NodeState};
+use stakehold_raft::{
+    CellId,
+    topology::{NodeRole, NodeState},
+};
 
 use crate::{
     cli::commands::ctl::show,
-    protocol::json::members::{JoinTokenTerms, Member, Members, Move, MoveKind},
+    protocol::json::members::{JoinTokenTerms, Member, Members, Move, MoveKind, RaftGroup},
 };
 
 pub(super) fn nodes(members: &Members) -> String {
-    let header = ["Node", "Name", "Role", "Zone", "State", "Replicas", "Leads", "Busy", "Signs", "URL"];
-    let mut table = show::table(&header, &["Replicas", "Leads", "Busy"]);
+    let header = ["Node", "Name", "Role", "Zone", "State", "Replicas", "Leads", "Busy", "Signs", "URL", "Cells (led)"];
+    let mut table = show::table(&header, &["Replicas", "Leads", "Cells (led)", "Busy"]);
     for node in members.present() {
         table.add_row(vec![
             format!("n{}", node.node).into(),
@@ -23,6 +26,7 @@ pub(super) fn nodes(members: &Members) -> String {
             show::maybe(node.busy_percent.map(|percent| format!("{percent} %"))).into(),
             if node.can_sign { "yes" } else { "-" }.into(),
             show::name(&node.http).into(),
+            cells(members, node.node).into(),
         ]);
     }
     let removed = members.nodes.iter().filter(|node| node.state == NodeState::Removed).map(|node| node.node);
@@ -30,6 +34,29 @@ pub(super) fn nodes(members: &Members) -> String {
     let tokens = Some(members.join_tokens.len()).filter(|count| *count > 0).map(|count| format!("{count} usable"));
     let facts = show::facts(&show::known([("Removed", removed), ("Join tokens", tokens)]));
     format!("{table}\n{facts}{}", summary(members))
+}
+
+/// The groups that hold wallets and markets.
+fn data_groups(members: &Members) -> impl Iterator<Item = &RaftGroup> {
+    members.groups.iter().filter(|group| group.group != CellId::META.to_string())
+}
+
+/// The cells that a node holds, and in parentheses those that it leads.
+fn cells(members: &Members, node: u16) -> String {
+    let held = || data_groups(members).filter(|group| group.voters.contains(&node));
+    let led: usize = held().filter(|group| group.leader == Some(node)).map(|group| group.cells.len()).sum();
+    format!("{} ({led})", held().map(|group| group.cells.len()).sum::<usize>())
+}
+
+fn balance(members: &Members) -> &'static str {
+    let storage = members.present().filter(|node| node.role == NodeRole::Storage).count();
+    match members.balanced {
+        false => "no; see `stakehold ctl nodes rebalance`",
+        true if members.settled && data_groups(members).count() < storage => {
+            "only in part: there are fewer groups than nodes, and they split when more nodes join"
+        }
+        true => "yes",
+    }
 }
 
 fn state(node: &Member) -> Cell {
@@ -45,7 +72,7 @@ pub(super) fn moves(members: &Members) -> String {
     let settings = &members.settings;
     let facts = show::facts(&show::known([
         ("Replicas", Some(settings.replicas.to_string())),
-        ("Balanced", Some(if members.balanced { "yes" } else { "no; see `stakehold ctl nodes rebalance`" }.into())),
+        ("Balanced", Some(balance(members).into())),
         ("Spread by", Some(show::word(settings.survive))),
         ("Primary region", settings.primary_region.clone()),
         ("Absent after", Some(format!("{} s", settings.absent_after_s))),
@@ -77,6 +104,12 @@ fn groups(members: &Members) -> String {
 pub(super) fn departure(members: &Members, node: u16) -> String {
     let steps = members.steps_left;
     format!("{}\nn{node} can leave. Steps that would be left: {steps}. Nothing was changed.", groups(members))
+}
+
+/// The result of a rebalance's dry run.
+pub(super) fn preview(members: &Members) -> String {
+    let steps = members.steps_left;
+    format!("{}\nSteps that would be left, before any further split: {steps}. Nothing was changed.", groups(members))
 }
 
 fn summary(members: &Members) -> String {
