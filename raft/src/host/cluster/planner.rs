@@ -133,7 +133,9 @@ impl<M: Machine> Cluster<M> {
         let reported = |node: &NodeId| Some(observed.replica(*node, CellId::META)?.id);
         let is_obsolete = |id: &&RaftId| {
             let is_replaced = reported(&id.node()).is_some_and(|now| now != **id);
-            !voters.contains(&id.node()) && (is_replaced || !learning.contains(&id.node()))
+            // A move may have promoted a later incarnation of a learner that lost its data.
+            let is_superseded = members.voters().iter().any(|voter| voter.node() == id.node() && voter > *id);
+            is_superseded || (!voters.contains(&id.node()) && (is_replaced || !learning.contains(&id.node())))
         };
         let remove: BTreeSet<RaftId> = members.learners.iter().filter(is_obsolete).copied().collect();
         let add: BTreeSet<RaftId> =
