@@ -9,6 +9,7 @@ mod approvals;
 mod catalogue;
 mod clients;
 mod delays;
+mod lines;
 mod logins;
 mod operator;
 mod payments;
@@ -158,7 +159,8 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         let paying = Run { has_payments: true, ..Run::new(rng::of(seed, &[PAYMENTS]), watch) };
         episode.add(paying.run(seed, steps / 2)?);
     }
-    sportsbook::episode(seed, steps, watch, delays::episode(seed, steps, watch, episode)?)
+    let episode = sportsbook::episode(seed, steps, watch, delays::episode(seed, steps, watch, episode)?)?;
+    lines::episode(seed, steps, watch, episode)
 }
 
 #[derive(Debug)]
@@ -172,6 +174,7 @@ struct Run {
     has_catalogue: bool,
     has_products: bool,
     has_tickets: bool,
+    has_lines: bool,
     /// New markets have a firm delay, and soon turn in-play.
     has_delays: bool,
     has_payments: bool,
@@ -254,6 +257,7 @@ impl Run {
             has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
             has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
             has_tickets: false,
+            has_lines: false,
             has_delays: false,
             has_payments: false,
             outside: payments::Outside::default(),

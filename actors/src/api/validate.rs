@@ -10,7 +10,7 @@ use crate::domain::{
         cash_out::check_share,
     },
     reads::market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
-    types::MarketResult::FinishingOrder,
+    types::{MarketDefinition, MarketResult::FinishingOrder},
 };
 
 impl Request {
@@ -20,7 +20,10 @@ impl Request {
     /// The first field that breaks a limit.
     pub fn validate(&self) -> Result<(), InvalidField> {
         match self {
-            Self::CreateMarketWith { definition, options, .. } => options.validate(definition),
+            Self::CreateMarket { definition, .. } => check_lines(definition),
+            Self::CreateMarketWith { definition, options, .. } => {
+                check_lines(definition).and(options.validate(definition))
+            }
             Self::Settle { result: FinishingOrder(order), .. }
             | Self::Resettle { result: FinishingOrder(order), .. } => {
                 entries("order", order.iter().map(|tied| tied.len().max(1)).sum(), RUNNERS_MAX)
@@ -54,7 +57,6 @@ impl Request {
             | Self::SetAccountDiscount { .. }
             | Self::Statement { .. }
             | Self::Heartbeat { .. }
-            | Self::CreateMarket { .. }
             | Self::GetMarket { .. }
             | Self::Book { .. }
             | Self::OpenMarket { .. }
@@ -91,6 +93,12 @@ impl Request {
             | Self::Audit => Ok(()),
         }
     }
+}
+
+/// Other faults of a definition are the cell's to refuse.
+fn check_lines(definition: &MarketDefinition) -> Result<(), InvalidField> {
+    let has_handicaps = definition.runners.iter().any(|runner| runner.id != runner.id.selection());
+    if has_handicaps && definition.has_lines() { definition.check_lines() } else { Ok(()) }
 }
 
 impl From<InvalidField> for ApiError {

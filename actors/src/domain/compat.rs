@@ -1,7 +1,5 @@
 //! The public paths of the modules in the subject folders. Code in this crate uses the real paths.
 
-#[doc(hidden)]
-pub use super::money::decimals;
 pub use super::{
     archive::{
         filed_answers, filed_details, filed_orders, filed_results, filed_trades, filed_tree, order_locator, statement,
@@ -15,3 +13,5 @@ pub use super::{
     retries::{content, references},
     trading::{book, cross, ladder, position, settlement},
 };
+#[doc(hidden)]
+pub use super::{money::decimals, trading::lines};

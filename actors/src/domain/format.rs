@@ -135,5 +135,9 @@ pub const BOUNDED_WORK: u16 = 12;
 #[doc(hidden)]
 pub const BALANCED_PLACEMENT: u16 = 12;
 
+/// A market can have [lines](super::trading::lines), and takes a score as its result.
+#[doc(hidden)]
+pub const LINES: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

@@ -44,12 +44,11 @@ mod tests;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-pub(crate) use self::plan_size::Assumed;
 use self::{
     accounts::Accounts,
     chunks::Chunks,
     extension::Extension,
-    limits::{BASIS_POINTS, RUNNER_ID_MAX},
+    limits::BASIS_POINTS,
     lookups::Lookups,
     orders::{Account, Order, Runner},
     settle::Settlement,
@@ -63,7 +62,9 @@ pub use self::{
     place::ReplaceRequest,
     prefetch::PREFETCH_DEPTH,
 };
+pub(crate) use self::{limits::RUNNER_ID_MAX, plan_size::Assumed};
 use super::{
+    format,
     listing::options::NonRunners,
     trading::book::OrderNo,
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Refusal, RunnerId},
@@ -178,6 +179,12 @@ impl Market {
     /// # Errors
     /// [`Refusal::InvalidDefinition`] unless it has distinct runners, at least one winner and valid limits.
     pub fn new(id: MarketId, definition: MarketDefinition) -> Result<Self, Refusal> {
+        Self::in_format(format::FIRST, id, definition)
+    }
+
+    /// As [`new`](Self::new), with the kinds of market that a cell of this format has.
+    #[doc(hidden)]
+    pub fn in_format(format: u16, id: MarketId, definition: MarketDefinition) -> Result<Self, Refusal> {
         let d = &definition;
         // Checked first, because numbering the runners could overflow `u16`.
         if d.runners.len() > RUNNERS_MAX {
@@ -189,8 +196,9 @@ impl Market {
         let numbered = by_runner_id.last().is_some_and(|(last, _)| last.0 <= RUNNER_ID_MAX);
         let stakes = d.min_stake.is_positive() && d.min_stake <= d.max_stake && d.max_stake <= Minor::MAX_AMOUNT;
         let caps = [d.market_cap, d.event_cap].into_iter().flatten().all(|cap| !cap.is_negative());
-        let sized = d.winners >= 1 && d.bet_delay_s <= BET_DELAY_MAX_S;
-        if !(distinct && numbered && stakes && caps && sized && d.commission_bp <= BASIS_POINTS) {
+        let fits = if d.has_lines() { format >= format::LINES && d.check_lines().is_ok() } else { numbered };
+        let sized = d.bet_delay_s <= BET_DELAY_MAX_S;
+        if !(distinct && fits && stakes && caps && sized && d.commission_bp <= BASIS_POINTS) {
             return Err(Refusal::InvalidDefinition);
         }
         Ok(Self {

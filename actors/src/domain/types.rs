@@ -8,7 +8,7 @@ use serde::{
 };
 use smol_str::SmolStr;
 
-use super::money::decimals::Decimals;
+use super::{money::decimals::Decimals, trading::lines::Score};
 
 /// Money: an integer count of the currency's minor unit (pence, cents). Overflow is a bug, because
 /// every amount that comes in is bounded by [`Minor::MAX_AMOUNT`]: every build profile checks for it.
@@ -105,7 +105,7 @@ ids! {
     MarketId
     /// A race or match. The placement key of its markets.
     EventId
-    /// A selection in a market, numbered by the operator. Below 2^31.
+    /// A selection in a market, numbered by the operator. Below 2^31, unless it includes a handicap.
     RunnerId
     /// An order, unique in the cluster: `(cell + 1) << 40 | n`.
     OrderId
@@ -409,7 +409,7 @@ impl Refusal {
             Refusal::Expired => "The order's deadline passed before its turn came.",
             Refusal::Busy => "Too much is in flight; try again shortly.",
             Refusal::InvalidResult => {
-                "The result does not fit the market: name each live runner's win fraction, adding up to the number of winners."
+                "The result does not fit the market: name each live runner's win fraction, adding up to the number of winners, or give a line market a score."
             }
             Refusal::InvalidReduction => {
                 "The reduction must leave nothing, or a size that the rules of rounding allow."
@@ -522,6 +522,7 @@ pub struct MarketDefinition {
     pub market_type: String,
     /// In display order, with distinct ids.
     pub runners: Vec<RunnerDefinition>,
+    /// 0 in a handicap or goal-line market.
     pub winners: u16,
     /// Whether one of the listed runners must win.
     pub complete: bool,
@@ -583,7 +584,8 @@ pub struct WinFraction {
     pub denominator: u32,
 }
 
-/// A market's result. `Fractions` names every live runner once, and no removed runner.
+/// A market's result. `Fractions` names every live runner once, and no removed runner. In a line market it leaves out
+/// the lines that push, and a denominator of 2 says that only half of a bet is decided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MarketResult {
     Fractions(Vec<(RunnerId, WinFraction)>),
@@ -592,6 +594,8 @@ pub enum MarketResult {
     /// unplaced, and an empty last position says that no other finished. Only requests carry this: a market turns it
     /// into [`Fractions`](Self::Fractions) for its number of winners.
     FinishingOrder(Vec<Vec<RunnerId>>),
+    /// For a handicap or goal-line market. Only requests carry this, too.
+    Score(Score),
 }
 
 /// The current state of an order.

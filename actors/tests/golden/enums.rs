@@ -89,6 +89,7 @@ fn enum_encoding_is_stable() {
             "result of fractions": MarketResult::Fractions(_) => dead_heat(),
             "void": MarketResult::Void => MarketResult::Void,
             "finishing order": MarketResult::FinishingOrder(_) => MarketResult::FinishingOrder(vec![vec![RUNNER], vec![]]),
+            "score": MarketResult::Score(_) => MarketResult::Score("2-1".parse().unwrap()),
         });
         // The meta cell's records of tokens.
         variants!(lines, Principal {

@@ -77,6 +77,9 @@ interface Runner {
   removed: number | null;
   factor?: number;
   starting_price?: number;
+  selection?: number;
+  handicap?: number;
+  line_result?: "WON" | "HALF_WON" | "PUSH" | "HALF_LOST" | "LOST";
   last_price: number | null;
   matched: number;
 }

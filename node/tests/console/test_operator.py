@@ -215,3 +215,21 @@ def test_a_calendar_entry_raises_the_desired_nodes(cluster, visit):
     act(page, "Remove", "Remove entry")
     expect(page.get_by_text("No peak is announced.")).to_be_visible()
     assert cluster.get("/cluster/forecast")["entries"] == []
+
+
+def test_a_handicap_market_is_created_and_settled_by_its_score(cluster, visit):
+    page = visit(cluster, "/operator/markets")
+    lines = {"Kind": "Handicap", "Runners": "Ash\nElm", "First line": "-1", "Last line": "−0,25"}
+    act(page, "New market", "Create market", {"Event name": "Ash v Elm"} | lines)
+    market = shown_market(cluster, page)
+    assert [runner["name"] for runner in market["runners"][:4]] == ["Ash -1", "Elm +1", "Ash -0.75", "Elm +0.75"]
+    button(page, "Open").click()
+    backer = cluster.new_account()
+    expect(button(page, "Suspend")).to_be_visible()
+    for account, side in (cluster.new_account(), "LAY"), (backer, "BACK"):
+        cluster.bet(account, market["market"], side, 190, 10_000, runner=market["runners"][2]["runner"])
+    act(page, "Settle", "Review", {"Home goals": "2", "Away goals": "1"})
+    expect(page.get_by_role("dialog", name="Confirm")).to_contain_text("The final score is 2-1.")
+    submit(page, "Confirm")
+    expect(page.locator("main")).to_contain_text("Ash -0.75 wins half. Ash -1 is a push.")
+    expect_available(cluster, backer, 100_000 + 4_500 - 225)

@@ -96,7 +96,7 @@ def test_the_catalogue_is_filtered_sorted_and_counted(cluster, ada, ben):
     assert [one.market_count for one in ada.betting.list_time_ranges(own, "DAYS")] == [2, 1]
     menu = flatten_nav_tree(Navigation.parse(json.dumps(ada.navigation.list_navigation())), market_id=own["marketIds"])
     assert [market.group_name for market in menu] == ["Gold Cup", "Gold Cup", None]
-    with pytest.raises(APIError, match="no line or handicap markets"):
+    with pytest.raises(APIError, match="has only ODDS and"):
         found(marketBettingTypes=["LINE"])
 
 
@@ -300,7 +300,7 @@ def test_bad_input_changes_nothing(cluster, ada, post):
     assert ada.betting.place_orders(market, [limit(size=600_000)] * 2).error_code == "INSUFFICIENT_FUNDS"
     for operation, body, fault in [
         ("placeOrders", {"marketId": market, "instructions": [limit()] * 201}, "ANGX-0002"),
-        ("placeOrders", {"marketId": market, "instructions": [limit() | {"handicap": 0.5}]}, "ANGX-0002"),
+        ("placeOrders", {"marketId": market, "instructions": [limit() | {"handicap": 0.3}]}, "ANGX-0002"),
         ("placeOrders", {"marketId": market, "instructions": [limit(size="2,50")]}, "DSC-0018"),
         ("placeOrders", {"marketId": market, "instructions": [limit() | {"minFillSize": 2}]}, "DSC-0018"),
         ("cancelOrders", {"betId": "1"}, "DSC-0018"),

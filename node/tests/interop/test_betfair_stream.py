@@ -174,3 +174,34 @@ def test_a_logout_ends_a_stream_on_another_node(betfair):
     assert connection.ask("orderSubscription")["statusCode"] == "SUCCESS"
     client.logout()
     assert (connection.status()["errorCode"], connection.read()) == ("INVALID_SESSION_INFORMATION", None)
+
+
+def test_a_handicap_bet_is_placed_followed_and_settled(cluster, betfair):
+    teams = [(47, "Ash", 1), (48, "Elm", -1)]
+    runners = [{"id": n, "name": name, "handicap": sign * line} for line in (-1, -0.75, 0) for n, name, sign in teams]
+    market, backer, layer = cluster.new_market(runners=runners), betfair.client(0), betfair.client(1)
+    book, orders = follow(betfair, backer, market)
+    selected = filters.market_filter(market_ids=[f"1.{market}"], market_betting_types=["ASIAN_HANDICAP_DOUBLE_LINE"])
+    [listed] = backer.betting.list_market_catalogue(selected, ["RUNNER_DESCRIPTION", "MARKET_DESCRIPTION"])
+    expected = [(runner["id"], runner["name"], runner["handicap"]) for runner in runners]
+    assert [(runner.selection_id, runner.runner_name, runner.handicap) for runner in listed.runners] == expected
+    assert not backer.betting.list_market_catalogue(selected | {"marketBettingTypes": ["ODDS"]})
+
+    order = filters.limit_order(price=1.9, size=100, persistence_type="LAPSE")
+    for client, side in (layer, "LAY"), (backer, "BACK"):
+        bets = [filters.place_instruction("LIMIT", 47, side, handicap=line, limit_order=order) for line in (-1, -0.75)]
+        assert client.betting.place_orders(f"1.{market}", bets).status == "SUCCESS"
+    book.until(lambda cached: [runner.total_matched for runner in cached.runners] == [100, 0, 100, 0, 0, 0])
+    orders.until(lambda cached: {(one.selection_id, one.handicap) for one in cached.orders} == {(47, -1), (47, -0.75)})
+    [line] = backer.betting.list_runner_book(f"1.{market}", 47, handicap=-0.75)[0].runners
+    assert (line.selection_id, line.handicap, line.last_price_traded) == (47, -0.75, 1.9)
+
+    cluster.post(f"/v1/markets/{market}/settle", score={"home": 2, "away": 1})
+    statuses = ["REMOVED", "REMOVED", "WINNER", "LOSER", "WINNER", "LOSER"]
+    book.until(lambda cached: [runner.status for runner in cached.runners] == statuses)
+
+    def check_cleared():
+        cleared = backer.betting.list_cleared_orders(market_ids=[f"1.{market}"]).orders
+        assert {(bet.selection_id, bet.handicap, bet.profit) for bet in cleared} == {(47, -1, 0), (47, -0.75, 45)}
+
+    eventually(check_cleared)

@@ -165,7 +165,8 @@ impl Run {
         let any = self.some_runner();
         let view = market.cell().and_then(|cell| self.world.books.cell(CellId(cell)).market_view(market));
         let live = view.into_iter().flat_map(|view| view.runners).filter(|r| r.removed.is_none()).map(|r| r.runner);
-        let live: Vec<RunnerId> = live.take(if self.rng.percent(90) { 2 } else { 4 }).collect();
+        let live: Vec<RunnerId> =
+            live.take(if self.rng.percent(if self.has_lines { 50 } else { 90 }) { 2 } else { 4 }).collect();
         if live.is_empty() || self.rng.percent(5) { any } else { *self.rng.pick(&live) }
     }
 

@@ -86,13 +86,16 @@ impl Run {
             market_cap,
             event_cap,
         };
+        let definition = if self.has_lines && self.rng.percent(90) { self.with_lines(definition) } else { definition };
         let reference = self.reference();
         let (definition, default_non_runners) = (Box::new(definition), NonRunners::Covered);
         let command = if self.world.books.cell(cell).format() >= format::MARKET_OPTIONS {
             // Each policy by name, or the default.
             let non_runners = NonRunners::ALL.get(self.count as usize % 4).copied();
             let mut options = MarketOptions { non_runners, catalogue: self.catalogue() };
-            if self.has_products {
+            if definition.has_lines() && self.rng.percent(90) {
+                options.non_runners = None;
+            } else if self.has_products {
                 self.offer_products(&definition, &mut options);
             }
             if self.has_delays {
@@ -161,6 +164,9 @@ impl Run {
     pub(super) fn result(&mut self, view: &MarketView) -> MarketResult {
         if self.rng.percent(15) {
             return MarketResult::Void;
+        }
+        if self.has_lines && self.rng.percent(if view.definition.has_lines() { 95 } else { 5 }) {
+            return self.score(&view.definition);
         }
         let live: Vec<RunnerId> = view.runners.iter().filter(|r| r.removed.is_none()).map(|r| r.runner).collect();
         if self.has_tickets && self.rng.percent(60) {

@@ -67,7 +67,7 @@ impl Run {
             }
             168..176 => self.settle(),
             176 => self.remove(),
-            177..181 => self.race(),
+            177..181 if !self.has_lines => self.race(),
             _ => {}
         }
     }

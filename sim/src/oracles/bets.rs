@@ -65,6 +65,8 @@ pub struct Field {
 #[derive(Debug)]
 pub struct Pitch {
     pub winners: usize,
+    /// The runners of each line, in a market that has any.
+    lines: Vec<[RunnerId; 2]>,
     pub complete: bool,
     pub status: MarketStatus,
     pub sequence: u64,
@@ -125,6 +127,12 @@ impl Pitch {
     pub fn new(definition: &MarketDefinition) -> Self {
         Self {
             winners: usize::from(definition.winners),
+            lines: definition
+                .runners
+                .chunks_exact(2)
+                .filter(|_| definition.winners == 0)
+                .map(|pair| [pair[0].id, pair[1].id])
+                .collect(),
             complete: definition.complete,
             status: MarketStatus::Inactive,
             sequence: 0,
@@ -270,6 +278,13 @@ impl Pitch {
 
     /// The same of whoever had these positions.
     pub fn exposure_of(&self, positions: &BTreeMap<RunnerId, Position>) -> Minor {
+        if !self.lines.is_empty() {
+            let if_wins = |runner| positions.get(runner).map_or(0, |position| position.win - position.lays);
+            let if_loses = |runner| positions.get(runner).map_or(0, |position| position.lose - position.backs);
+            let losses =
+                self.lines.iter().map(|[a, b]| -(if_wins(a) + if_loses(b)).min(if_wins(b) + if_loses(a)).min(0));
+            return Minor(losses.sum());
+        }
         let live = self.runners.values().filter(|field| !field.removed).count();
         let places = self.winners.min(live);
         let mut worst = 0;

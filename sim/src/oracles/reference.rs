@@ -15,6 +15,7 @@ mod cross;
 mod delay;
 mod filing;
 mod lifecycle;
+mod lines;
 mod market;
 mod matching;
 mod payments;

@@ -163,7 +163,7 @@ impl Cell {
     fn scrutiny_of_book(&self, command: &BookCommand) -> Option<Scrutiny> {
         let within_limits = |market, offer: &Offer| {
             offer.validate().ok()?;
-            let winners = i64::from(self.market(market)?.definition().winners);
+            let winners = self.market(market)?.most_winners();
             Some(Scrutiny::Market(market, Minor((offer.singles_limit + offer.multiples_limit).0 * winners)))
         };
         match command {

@@ -55,7 +55,7 @@ impl Cell {
         let is_plain = *options == MarketOptions::default();
         let content =
             content(&if is_plain { Call::Create(&definition) } else { Call::CreateWith(&definition, options) });
-        let non_runners = if options.catalogue.flags.cross_matching {
+        let non_runners = if options.catalogue.flags.cross_matching || definition.has_lines() {
             NonRunners::None
         } else {
             options.non_runners.unwrap_or(default_non_runners)
@@ -74,7 +74,7 @@ impl Cell {
             }
             let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
             let (event, start) = (definition.event, definition.start);
-            let mut market = Market::new(id, definition)?;
+            let mut market = Market::in_format(cell.format, id, definition)?;
             if cell.format >= format::MARKET_SAFEGUARDS {
                 market.supplement_new(is_firm);
             }

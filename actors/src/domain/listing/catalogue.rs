@@ -109,6 +109,8 @@ impl Catalogue {
             "cross_matching",
             format_args!("needs a complete market with one winner and 2 to {} runners", cross::RUNNERS_MAX),
         )?;
+        let has_auction = self.flags.starting_price && definition.has_lines();
+        validation::require(!has_auction, "starting_price", "is not offered in a line market")?;
         validation::entries("related", self.related.len(), RELATED_MAX)?;
         self.related.iter().try_for_each(|key| validation::name("related", key))?;
         let defined: BTreeSet<_> = definition.runners.iter().map(|runner| runner.id).collect();

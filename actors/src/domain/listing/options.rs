@@ -25,6 +25,7 @@ impl MarketOptions {
         self.catalogue.validate(definition)?;
         // A removal would void one leg of each cross-match and leave the house with a loss.
         let has_removals = self.non_runners.is_some_and(|policy| policy != NonRunners::None);
+        require(!(definition.has_lines() && has_removals), "non_runners", "must be NONE in a line market")?;
         require(!(self.catalogue.flags.cross_matching && has_removals), "cross_matching", "needs `non_runners` NONE")
     }
 }

@@ -1,10 +1,7 @@
 //! The money that a market's result decides, before and after it is paid.
 
 use super::Market;
-use crate::domain::{
-    trading::position::Outcomes,
-    types::{AccountId, Minor},
-};
+use crate::domain::types::{AccountId, Minor};
 
 impl Market {
     /// The backers' stakes and the layers' liabilities of all matches, at their prices before any reduction. It never
@@ -17,6 +14,11 @@ impl Market {
         Minor((sum / 100).min(i128::from(Minor::MAX_AMOUNT.0) + 1) as i64)
     }
 
+    /// The most runners that one result can pay.
+    pub(crate) fn most_winners(&self) -> i64 {
+        if self.definition.has_lines() { self.runners.len() as i64 / 2 } else { self.definition.winners.into() }
+    }
+
     /// The number of accounts that have been paid out, and can still be corrected. They have the first indexes.
     pub(crate) fn accounts_correctable(&self) -> u32 {
         (if self.settlement.version > 1 { self.accounts.len() } else { self.accounts_paid() }) as u32
@@ -26,12 +28,7 @@ impl Market {
     /// result.
     pub(crate) fn revocable_payout(&self, number: u32) -> Option<(AccountId, Minor)> {
         let account = (number < self.accounts_correctable()).then(|| &self.accounts[number as usize])?;
-        let outcomes = Outcomes {
-            live: self.live.into(),
-            winners: self.definition.winners.into(),
-            complete: self.definition.complete,
-        };
-        let worst_loss = outcomes.exposure(account.positions.iter().map(|(_, position)| position));
+        let worst_loss = (-self.least_profit(account)).or_zero();
         Some((account.id, account.settled.net - account.settled.commission + worst_loss))
     }
 }

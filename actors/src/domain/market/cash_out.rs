@@ -20,7 +20,7 @@ use crate::domain::{
         book::{OrderNo, accepts},
         cross::pot,
         ladder::Tick,
-        position::{Outcomes, liability},
+        position::liability,
     },
     types::{Minor, OrderId, OrderRequest, Persistence, Refusal, Side},
 };
@@ -81,10 +81,10 @@ impl Market {
         for order in owner.resting.iter() {
             market.withdraw_rest(order, WithdrawReason::Cancelled, &mut changes);
         }
-        let worst_before = market.worst_case(account);
+        let worst_before = market.least_profit(&market.accounts[account as usize]);
         market.place_hedges(first_id, call, account, &targets, &mut changes)?;
 
-        let value = market.worst_case(account);
+        let value = market.least_profit(&market.accounts[account as usize]);
         if value < worst_before.min(Minor::ZERO) {
             return Err(Refusal::ExposureWouldRise);
         }
@@ -116,18 +116,12 @@ impl Market {
         targets.into_iter().flatten().map(|target| target.side)
     }
 
-    /// The account's profit in the worst result, whatever the policy for non-runners.
-    fn worst_case(&self, account: u32) -> Minor {
-        let (winners, complete) = (usize::from(self.definition.winners), self.definition.complete);
-        let positions = self.accounts[account as usize].positions.iter().map(|(_, position)| position);
-        Outcomes { live: usize::from(self.live), winners, complete }.worst_case(positions)
-    }
-
     /// A runner's swing is the profit of the account's fills if it wins, minus that if it loses.
     fn targets(&self, account: u32, share_bp: u32) -> Vec<Target> {
         let positions = &self.accounts[account as usize].positions;
+        let swing = |runner: u16| positions.get(runner).win - positions.get(runner).lose;
         let live = self.runners.iter().zip(0..).filter(|(runner, _)| runner.is_live());
-        let swings = live.map(|(_, runner)| (runner, positions.get(runner).win - positions.get(runner).lose));
+        let swings = live.map(|(_, runner)| (runner, swing(runner)));
         // If exactly one listed runner wins, the part that all swings share is certain and needs no hedge.
         let has_one_winner = self.definition.complete && self.definition.winners == 1;
         let amounts = swings.clone().map(|(_, swing)| swing);
@@ -135,8 +129,10 @@ impl Market {
             (Some(least), Some(most)) if has_one_winner => Minor::ZERO.clamp(least, most),
             _ => Minor::ZERO,
         };
-        let targets = swings.map(|(runner, swing)| {
-            let swing = swing - shared;
+        let targets = swings.map(|(runner, own)| {
+            // The same holds for the two runners of a line.
+            let other = self.definition.has_lines().then(|| swing(runner ^ 1));
+            let swing = own - other.map_or(shared, |other| Minor::ZERO.clamp(own.min(other), own.max(other)));
             let pot = i128::from(swing.0).abs() * i128::from(share_bp) / i128::from(WHOLE_BP);
             Target { runner, side: if swing.is_positive() { Side::Lay } else { Side::Back }, pot: Minor(pot as i64) }
         });

@@ -4,7 +4,7 @@ use super::Market;
 use crate::domain::{
     listing::options::NonRunners,
     sportsbook::{LegTerms, Outcome, Race, deduction},
-    trading::ladder::Tick,
+    trading::{ladder::Tick, lines::LineResult},
     types::{MarketStatus, Minor, Refusal, RunnerId, Side},
 };
 
@@ -50,8 +50,11 @@ impl Market {
 
     pub(in crate::domain) fn outcome(&self) -> Outcome {
         let removals = self.runners.iter().filter_map(|runner| Some((runner.id, runner.removed?)));
+        // For a ticket, a push is like a non-runner without a deduction.
+        let results = self.runners.iter().zip(self.line_results().unwrap_or_default());
+        let pushed = results.filter(|(_, result)| *result == LineResult::Push).map(|(runner, _)| runner.id);
         Outcome {
-            removed: removals.clone().map(|(id, _)| id).collect(),
+            removed: removals.clone().map(|(id, _)| id).chain(pushed).collect(),
             deducted: removals.map(|(_, factor)| u32::from(deduction(factor))).sum(),
             result: self.settlement.result.clone(),
             is_final: self.settlement.finalised,

@@ -6,6 +6,7 @@ use super::{Market, orders::Account};
 use crate::domain::{
     listing::options::NonRunners,
     trading::{
+        lines,
         position::{Outcomes, Position, Positions, cost},
         reserve::{Removals, Stakes},
     },
@@ -16,6 +17,7 @@ use crate::domain::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MarginRule {
     outcomes: Outcomes,
+    has_lines: bool,
     covered: bool,
     removals: Removals,
 }
@@ -45,6 +47,9 @@ impl Resize {
 
 impl MarginRule {
     pub fn margin(self, positions: &Positions, stakes: &Stakes) -> Minor {
+        if self.has_lines {
+            return lines::exposure(positions);
+        }
         self.outcomes.exposure(positions.iter().map(|(runner, position)| self.counted(stakes, runner, position)))
     }
 
@@ -55,6 +60,11 @@ impl MarginRule {
         let (mut position, mut changed) = (positions.get(runner), stakes.on_runner(runner));
         for change in changes {
             self.resize(&mut position, &mut changed, *change);
+        }
+        if self.has_lines {
+            let mut positions = positions.clone();
+            *positions.get_mut(runner) = position;
+            return lines::exposure(&positions);
         }
         let others = positions.iter().filter(|&(other, _)| other != runner);
         let others = others.map(|(other, position)| self.counted(stakes, other, position));
@@ -97,7 +107,17 @@ impl Market {
             // A reserve cannot count on a listed runner to win: that runner may be removed.
             complete: self.definition.complete && !covered,
         };
-        MarginRule { outcomes, covered, removals: self.removals_left() }
+        MarginRule { outcomes, has_lines: self.definition.has_lines(), covered, removals: self.removals_left() }
+    }
+
+    /// The account's profit in the worst result, whatever the policy for non-runners.
+    pub(super) fn least_profit(&self, account: &Account) -> Minor {
+        if self.definition.has_lines() {
+            return lines::least_profit(&self.definition, &account.positions);
+        }
+        let (winners, complete) = (usize::from(self.definition.winners), self.definition.complete);
+        let positions = account.positions.iter().map(|(_, position)| position);
+        Outcomes { live: usize::from(self.live), winners, complete }.worst_case(positions)
     }
 
     pub(super) fn removals_left(&self) -> Removals {

@@ -14,7 +14,11 @@ impl Market {
         let all_lose: Minor = positions.iter().map(|(_, position)| position.lose).sum();
         let runners = self.runners.iter().zip(0..).filter(|(runner, _)| runner.is_live()).map(|(runner, number)| {
             let Position { win, lose, .. } = positions.get(number);
-            let market_if_win = (self.definition.winners == 1).then(|| all_lose - lose + win);
+            let market_if_win = match self.definition.winners {
+                0 => Some(win + positions.get(number ^ 1).lose),
+                1 => Some(all_lose - lose + win),
+                _ => None,
+            };
             RunnerPosition { runner: runner.id, if_win: win, if_lose: lose, market_if_win }
         });
         PositionView { account, market: self.id, exposure: self.exposure(account), runners: runners.collect() }

@@ -21,6 +21,7 @@ use crate::domain::{
     reads::cleared::ClearedAmounts,
     trading::{
         book::{Book, OrderNo},
+        lines::{self, LineResult},
         settlement::{Shares, commission, share_of_places},
     },
     types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId, WinFraction},
@@ -41,7 +42,7 @@ pub(super) struct Settlement {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Progress {
-    /// `None` when the market is void.
+    /// `None` when the market is void or has lines.
     shares: Option<Shares>,
     /// Index of the next account to settle.
     next: u32,
@@ -76,7 +77,7 @@ impl Market {
         if result != MarketResult::Void && self.awaits_starting_prices() {
             return Err(Refusal::NotReconciled);
         }
-        let shares = self.shares(&result)?;
+        let (result, shares) = self.check_result(result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
         self.drop_claims();
@@ -97,7 +98,7 @@ impl Market {
         if self.settlement.version == 0 || self.settling() || self.settlement.finalised {
             return Err(Refusal::WrongState);
         }
-        let shares = self.shares(&result)?;
+        let (result, shares) = self.check_result(result)?;
         self.settle_by(result, shares);
         let rounding = std::mem::take(&mut self.settlement.rounding);
         out.rounding -= rounding;
@@ -113,9 +114,13 @@ impl Market {
         let Some(mut progress) = self.settlement.progress.take() else { return true };
         let first = progress.next as usize;
         let end = self.accounts.len().min(first.saturating_add(max_accounts));
+        let line_results = self.line_results();
         for number in first..end {
             let account = self.accounts.at_mut(number);
-            let net = progress.shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(&account.positions));
+            let net = match &line_results {
+                Some(results) => lines::net(results, &account.positions),
+                None => progress.shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(&account.positions)),
+            };
             let commission = commission(net, self.definition.commission_bp, account.discount_bp);
             self.settlement.clearing += account.settled.net - net;
             self.margins -= i128::from(account.margin.0);
@@ -225,12 +230,27 @@ impl Market {
         })
     }
 
+    fn check_result(&self, result: MarketResult) -> Result<(MarketResult, Option<Shares>), Refusal> {
+        if self.definition.has_lines() && result != MarketResult::Void {
+            let fractions = self.definition.line_fractions(&result).ok_or(Refusal::InvalidResult)?;
+            return Ok((MarketResult::Fractions(fractions), None));
+        }
+        self.shares(&result).map(|shares| (result, shares))
+    }
+
+    /// By runner index, if the market has lines and a result that is not void.
+    pub(super) fn line_results(&self) -> Option<Vec<LineResult>> {
+        let Some(MarketResult::Fractions(fractions)) = &self.settlement.result else { return None };
+        let results = self.runners.iter().map(|runner| LineResult::among(fractions, runner.id));
+        self.definition.has_lines().then(|| results.collect())
+    }
+
     fn shares(&self, result: &MarketResult) -> Result<Option<Shares>, Refusal> {
         let fractions = match result {
             MarketResult::Void => return Ok(None),
             MarketResult::Fractions(fractions) => fractions,
             MarketResult::FinishingOrder(order) if self.fits(order) => &self.fractions_of(order),
-            MarketResult::FinishingOrder(_) => return Err(Refusal::InvalidResult),
+            MarketResult::FinishingOrder(_) | MarketResult::Score(_) => return Err(Refusal::InvalidResult),
         };
         let runners: Vec<(RunnerId, bool)> = self.runners.iter().map(|r| (r.id, r.is_live())).collect();
         let winners = usize::from(self.definition.winners);

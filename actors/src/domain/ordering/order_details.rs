@@ -74,7 +74,7 @@ pub struct ClearedBet {
     pub settled_at: u64,
 }
 
-/// From the bettor's side: a lay on a loser has won.
+/// From the bettor's side: a lay on a loser has won. On a line, half a win is a win, and a push is void.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum BetOutcome {

@@ -3,6 +3,7 @@
 use crate::domain::{
     archive::filed_details::UnsettledBet,
     ordering::order_details::{BetOutcome, ClearedBet, OrderDetail},
+    trading::lines::Parts,
     types::{MarketResult, Minor, OrderView, Side, WinFraction},
 };
 
@@ -26,8 +27,11 @@ pub(crate) fn void(order: &mut OrderView) {
 fn cleared(order: &OrderView, rounded_off: u32, result: &MarketResult, settled_at: u64) -> Option<ClearedBet> {
     let (outcome, profit) = match result {
         MarketResult::Fractions(fractions) if order.matched.is_positive() => {
-            let (_, fraction) = fractions.iter().find(|(runner, _)| *runner == order.runner)?;
-            bet_result(order, rounded_off, *fraction)
+            match fractions.iter().find(|(runner, _)| *runner == order.runner) {
+                Some((_, fraction)) => bet_result(order, rounded_off, *fraction),
+                // The line has pushed.
+                None => (BetOutcome::Void, Minor::ZERO),
+            }
         }
         _ if order.voided.is_positive() => (BetOutcome::Void, Minor::ZERO),
         _ => return None,
@@ -35,19 +39,19 @@ fn cleared(order: &OrderView, rounded_off: u32, result: &MarketResult, settled_a
     Some(ClearedBet { outcome, profit, settled_at })
 }
 
-/// A back gains the fraction of what its fills return, less its stake. A lay gains the opposite.
+/// A back gains its part of the fills' winnings, and loses its part of the stake. A lay gains the opposite.
 fn bet_result(order: &OrderView, rounded_off: u32, fraction: WinFraction) -> (BetOutcome, Minor) {
-    let (share, whole) = (i128::from(fraction.numerator), i128::from(fraction.denominator));
-    let returned = (order.matched_value - i128::from(rounded_off)) / 100;
-    let backers = share * returned - whole * i128::from(order.matched.0);
-    let (won, gain) = match order.side {
-        Side::Back => (share, backers),
-        Side::Lay => (whole - share, -backers),
+    let (Parts { won, lost, of }, stake) = (Parts::of(order.runner, fraction), i128::from(order.matched.0));
+    let winnings = (order.matched_value - i128::from(rounded_off)) / 100 - stake;
+    let backers = i128::from(won) * winnings - i128::from(lost) * stake;
+    let (parts, gain) = match order.side {
+        Side::Back => ((won, lost), backers),
+        Side::Lay => ((lost, won), -backers),
     };
-    let outcome = match won {
-        0 => BetOutcome::Lost,
-        _ if won == whole => BetOutcome::Won,
+    let outcome = match parts {
+        (0, _) => BetOutcome::Lost,
+        (_, 0) => BetOutcome::Won,
         _ => BetOutcome::DeadHeat,
     };
-    (outcome, Minor(i64::try_from(gain.div_euclid(whole)).expect("a profit is bounded by the order's value")))
+    (outcome, Minor(i64::try_from(gain.div_euclid(of.into())).expect("a profit is bounded by the order's value")))
 }

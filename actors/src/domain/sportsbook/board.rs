@@ -8,6 +8,7 @@ use stakehold_raft::machine::Stamp;
 use super::{
     EachWay, OddsSource, Offer,
     each_way::{least_runners, standard_terms},
+    line_prices,
     listing::Listing,
     sure_profit,
 };
@@ -36,7 +37,7 @@ impl fmt::Display for Withheld {
             Self::FeedEnded => "Nothing is quoted: the feed has no prices that are valid now and in this epoch.",
             Self::CeilingsEnded => "Nothing is quoted: the ceilings ended with the market's epoch. Set the offer again.",
             Self::NeedsFeed => "Nothing is quoted: in play, a market with a firm delay takes only fed prices.",
-            Self::SureProfit => "Nothing is quoted: the prices or ceilings make a book below 100 %, so backing every runner is a sure profit.",
+            Self::SureProfit => "Nothing is quoted: the prices or ceilings make a book below 100 %, so backing several runners is a sure profit.",
             Self::PlaceMarket => "Each-way is not quoted: the place market is not open, or lacks a runner.",
             Self::FieldTooSmall => "Each-way is not quoted: too few runners remain for the fixed terms.",
             Self::EachWaySureProfit => "Each-way is not quoted: at these prices and terms it is a sure profit, alone or with bets in the place market.",
@@ -117,7 +118,11 @@ impl Listing {
             // Unlisted runners can take every place.
             prices.resize(prices.len() + usize::from(place.unwrap_or(market).definition().winners), None);
         }
-        if sure_profit::in_singles(&prices, market.definition().winners.into()) {
+        let is_sure = match market.definition() {
+            definition if definition.has_lines() => line_prices::has_sure_profit(definition, &prices),
+            definition => sure_profit::in_singles(&prices, definition.winners.into()),
+        };
+        if is_sure {
             return Err(Withheld::SureProfit);
         }
         Ok(prices)

@@ -14,6 +14,7 @@ pub(super) mod board;
 pub(super) mod booking;
 mod each_way;
 mod filed;
+mod line_prices;
 pub(super) mod listing;
 mod offer;
 mod protocol;

@@ -7,7 +7,7 @@ use num_bigint::BigUint;
 
 use super::{Leg, LegResult, Ticket};
 use crate::domain::{
-    trading::settlement::WHOLE_FACTOR,
+    trading::{lines::Parts, settlement::WHOLE_FACTOR},
     types::{Minor, WinFraction},
 };
 
@@ -86,7 +86,8 @@ impl Part {
         // Hundredths of the price times percent of the deduction.
         let one = 100 * 100 * u128::from(divisor);
         let winnings = u128::from(leg.price - 100) * u128::from(100 - leg.deduction);
-        (u128::from(share.numerator) * (one + winnings), u128::from(share.denominator) * one)
+        let Parts { won, lost, of } = Parts::of(leg.runner, share);
+        (u128::from(of - lost) * one + u128::from(won) * winnings, u128::from(of) * one)
     }
 }
 
@@ -115,7 +116,7 @@ impl Ticket {
     }
 
     fn can_pay(&self, part: Part) -> bool {
-        let is_alive = |leg: &&Leg| !matches!(part.result(leg), Some(LegResult::Ran(share)) if share.numerator == 0);
+        let is_alive = |leg: &&Leg| part.result(leg).is_none_or(|result| part.value(leg, result).0 > 0);
         let alive = self.legs.iter().filter(is_alive).count();
         self.sizes.iter().any(|size| usize::from(*size) <= alive)
     }

@@ -154,7 +154,7 @@ pub struct Leg {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LegResult {
-    /// The market is void or the runner was removed. The leg counts as a price of 1.
+    /// The market is void, the runner was removed or its line has pushed. The leg counts as a price of 1.
     Void,
     Ran(WinFraction),
 }

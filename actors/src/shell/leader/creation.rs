@@ -4,7 +4,7 @@ use super::{cell::CellLeader, formats};
 use crate::{
     domain::{
         command::Command,
-        format::{MARKET_OPTIONS, MARKET_SAFEGUARDS},
+        format::{LINES, MARKET_OPTIONS, MARKET_SAFEGUARDS},
         listing::options::{MarketOptions, NonRunners},
         types::{MarketDefinition, Reference},
     },
@@ -19,6 +19,9 @@ pub async fn command(
 ) -> Result<Command, Failure> {
     let replica = &leader.replica;
     let default_non_runners = leader.limits.default_non_runners;
+    if definition.check_lines().is_ok() {
+        formats::require(replica, LINES, "A line market").await?;
+    }
     if leader.limits.default_firm_delay {
         match formats::current(replica, MARKET_SAFEGUARDS).await? {
             MARKET_SAFEGUARDS.. => {

@@ -21,10 +21,10 @@ use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
-        format::{CATALOGUE, MARKET_SAFEGUARDS},
+        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS},
         listing::options::MarketOptions,
         ordering::{batch::Batch, delay::DelayRules},
-        types::{AccountId, EventId, MarketId, MarketResult::FinishingOrder, Refusal},
+        types::{AccountId, EventId, MarketId, MarketResult, Refusal},
     },
     shell::{failure::Failure, router::POLL_PAUSE, trace::Span},
 };
@@ -173,8 +173,14 @@ async fn serve_command(
 ) -> Result<Response, Failure> {
     use Request as R;
     use Target::{Account, Event, Market, Protection, Reconciled, Rules, Wallet};
-    if let R::Settle { result: FinishingOrder(_), .. } | R::Resettle { result: FinishingOrder(_), .. } = request {
-        formats::require(&leader.replica, MARKET_SAFEGUARDS, "A finishing order").await?;
+    if let R::Settle { result, .. } | R::Resettle { result, .. } = &request {
+        match result {
+            MarketResult::FinishingOrder(_) => {
+                formats::require(&leader.replica, MARKET_SAFEGUARDS, "A finishing order").await?
+            }
+            MarketResult::Score(_) => formats::require(&leader.replica, LINES, "A score").await?,
+            MarketResult::Fractions(_) | MarketResult::Void => {}
+        }
     }
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),

@@ -35,7 +35,7 @@ impl Table {
     }
 
     /// The value, and each hedge's runner, side and stake.
-    fn cash_out_share(&mut self, share_bp: u32) -> (i64, Vec<(u64, Side, i64)>) {
+    pub(super) fn cash_out_share(&mut self, share_bp: u32) -> (i64, Vec<(u64, Side, i64)>) {
         let done = self.cash_out(&self.call(share_bp)).unwrap();
         (done.value.0, done.orders.iter().map(|order| (order.runner.0, order.side, order.matched.0)).collect())
     }

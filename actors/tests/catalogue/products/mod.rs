@@ -4,6 +4,7 @@ mod batches;
 mod cash_out;
 mod cross;
 mod firm_delay;
+mod lines;
 mod model;
 mod random;
 mod starting_price;

@@ -23,6 +23,12 @@ pub fn operated_market(request: &Request) -> Option<MarketId> {
 pub fn message(request: &Request, refusal: Refusal, market: &MarketView) -> Option<String> {
     let message = match (refusal, request) {
         (Refusal::InvalidResult, Request::Settle { result, .. } | Request::Resettle { result, .. }) => {
+            if market.definition.has_lines() {
+                return Some("A handicap or goal-line market is settled with a score, such as 2-1.".into());
+            }
+            if matches!(result, MarketResult::Score(_)) {
+                return Some("Only a handicap or goal-line market takes a score; name this market's winners.".into());
+            }
             let about_order = "An order names runners of the market, each once, and at least its winners. Only its \
                                last position may be empty.";
             let is_order = matches!(result, MarketResult::FinishingOrder(_));
@@ -53,7 +59,7 @@ fn removed_runner(result: &MarketResult, market: &MarketView) -> Option<String> 
     let ids = match result {
         MarketResult::Fractions(fractions) => fractions.iter().map(|(id, _)| *id).collect(),
         MarketResult::FinishingOrder(order) => order.concat(),
-        MarketResult::Void => return None,
+        MarketResult::Void | MarketResult::Score(_) => return None,
     };
     let mut removed = market.runners.iter().filter(|runner| runner.removed.is_some());
     let named = removed.find(|runner| ids.contains(&runner.runner))?;

@@ -19,5 +19,4 @@ pub const REFERENCE_SCOPE: &str = "A reference for an order is scoped to the acc
     all markets of a cell, so keep them unique in the whole cluster.";
 
 /// A clause, without a full stop.
-pub const ODDS_MARKETS_ONLY: &str =
-    "line and handicap markets are not offered; create an ODDS market on the CLASSIC ladder for each line instead";
+pub const ODDS_MARKETS_ONLY: &str = "other prices than ODDS on the CLASSIC ladder are not offered; for a handicap market, give its runners a `handicap`";

@@ -7,6 +7,7 @@ import { parseDecimal } from "../core/parse.js";
 import { nameInput, parsePercent, requiredText, select, tidy } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { toast } from "../ui/parts.js";
+import { lineRunners } from "./lines.js";
 
 const EVENT_PAGES_MAX = 5;
 
@@ -60,24 +61,40 @@ function marketFields() {
     ["UNCOVERED", "Uncovered: can cause debt"], ["NONE", "Not allowed"],
   ]);
   const [cross, sp] = [h("input", { type: "checkbox" }), h("input", { type: "checkbox" })];
+  const kind = select([["", "Ordinary"], ["ASIAN_HANDICAP", "Handicap"], ["ALT_TOTAL_GOALS", "Goal lines"]]);
+  const [first, last] = ["", ""].map(nameInput);
+  const lines = h("div", { class: "field-pairs", hidden: true },
+    field("First line", first, "The home team's, or the goals."), field("Last line", last, "In steps of 0.25."));
+  const listed = field("Runners", runners, "One per line. In a handicap market: home, then away.");
+  kind.onchange = () => {
+    [lines.hidden, listed.hidden, winners.disabled] = [!kind.value, kind.value === "ALT_TOTAL_GOALS", !!kind.value];
+  };
+  function readRunners() {
+    if (!kind.value) {
+      const places = parseDecimal(winners.value, 0, "number of winners");
+      if (!places) throw new Error("A market has at least one winner.");
+      return { runners: parseRunners(runners.value), winners: places, market_type: places > 1 ? "PLACE" : "WIN" };
+    }
+    const pair = parseRunners(listed.hidden ? "Under\nOver" : runners.value);
+    return { runners: lineRunners(listed.hidden, pair, first.value, last.value), winners: 0, market_type: kind.value };
+  }
   function read() {
     const start = time.value ? new Date(time.value).getTime() : null;
     if (start != null && !(start > Date.now())) throw new Error("The start must be in the future.");
     if (cross.checked && !["", "NONE"].includes(policy.value)) throw new Error("Cross-matching allows no non-runners.");
-    const places = parseDecimal(winners.value, 0, "number of winners");
     return {
-      name: requiredText(name, "market name"), runners: parseRunners(runners.value), start,
-      winners: places, market_type: places > 1 ? "PLACE" : "WIN", non_runners: policy.value || null,
+      name: requiredText(name, "market name"), ...readRunners(), start, non_runners: policy.value || null,
       flags: { cross_matching: cross.checked, starting_price: sp.checked },
       commission_bp: parsePercent(commission.value, 2, "commission"),
       bet_delay_s: parseDecimal(delay.value, 0, "bet delay"),
     };
   }
   const body = [
-    h("div", "field-pairs", field("Market name", name), field("Winners", winners)),
-    field("Runners", runners, "One per line."),
+    h("div", "field-pairs", field("Market name", name), field("Kind", kind)),
+    listed,
+    lines,
     h("div", "field-pairs",
-      field("Commission (%)", commission), field("Bet delay in play (s)", delay),
+      field("Winners", winners), field("Commission (%)", commission), field("Bet delay in play (s)", delay),
       field("Start", time, "Optional. Suspends the market."), field("Non-runners", policy)),
     h("div", "field-pairs", h("label", "row", cross, "Cross-matching"), h("label", "row", sp, "SP betting")),
   ];

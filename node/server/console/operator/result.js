@@ -3,9 +3,11 @@
 import { write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { money, plural } from "../core/format.js";
+import { parseDecimal } from "../core/parse.js";
 import { select } from "../ui/controls.js";
-import { openForm } from "../ui/dialog.js";
+import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { notice } from "../ui/parts.js";
+import { linesInWords } from "./lines.js";
 
 /** The positions behind the winner that each-way terms can pay. */
 const PLACES = ["2nd", "3rd", "4th"];
@@ -14,8 +16,10 @@ const PLACES = ["2nd", "3rd", "4th"];
 const listed = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
 
 /** @param {Market} market @param {MarketResult} result */
-export function inWords({ runners }, result) {
+export function inWords({ runners, winners }, result) {
   if (result.void) return "The market is void: all stakes are returned, without commission.";
+  if (result.score) return `The final score is ${result.score.home}-${result.score.away}.`;
+  if (!winners) return linesInWords(runners);
   const names = new Map(runners.map(({ runner, name }) => [runner, name]));
   const paid = result.fractions.filter(({ numerator }) => numerator > 0);
   if (!paid.length) return "Every listed runner loses.";
@@ -85,7 +89,7 @@ export function confirmResult(market, result, done, order) {
     explained: true,
     async submit(reference, options) {
       const ids = order?.map((tied) => tied.map(({ runner }) => runner));
-      const named = ids ? { order: ids } : { fractions: result.fractions };
+      const named = ids ? { order: ids } : result.score ? { score: result.score } : { fractions: result.fractions };
       const body = { ...(result.void ? { void: true } : named), reference };
       await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body, options);
       done();
@@ -94,7 +98,22 @@ export function confirmResult(market, result, done, order) {
 }
 
 /** @param {Market} market @param {() => void} done */
+function openScore(market, done) {
+  const [home, away] = ["", ""].map(decimalInput);
+  openForm({
+    title: market.result ? "Correct the result" : "Settle the market",
+    action: "Review",
+    body: h("div", "field-pairs", field("Home goals", home), field("Away goals", away)),
+    submit() {
+      const score = { home: parseDecimal(home.value, 0, "home goals"), away: parseDecimal(away.value, 0, "away goals") };
+      confirmResult(market, { void: false, fractions: [], score }, done);
+    },
+  });
+}
+
+/** @param {Market} market @param {() => void} done */
 export function openResult(market, done) {
+  if (!market.winners) return openScore(market, done);
   const live = market.runners.filter(({ removed }) => removed == null);
   const places = market.winners === 1 && live.length > 4 ? PLACES : [];
   const choice = () => select([["lost", "Lost"], ["won", "Won"], ["tied", "Dead heat"],

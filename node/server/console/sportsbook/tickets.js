@@ -16,6 +16,8 @@ const PAGE_TICKETS = 10;
 const VIEWS = [["Prices", ""], ["Tickets", "/tickets"], ["Final tickets", "/tickets/final"]];
 /** @type {Record<LegOutcome["outcome"], import("../ui/parts.js").Tone>} */
 const TONES = { WON: "good", DEAD_HEAT: "good", LOST: "bad", VOID: "" };
+/** From this id on, a runner has a handicap. */
+const FIRST_LINE_RUNNER = 1e10;
 
 /** @param {string} [current] The view's path below `/sportsbook`. */
 export function sportsbookHeading(current = "") {
@@ -60,12 +62,13 @@ function legRow(leg) {
     h("div", "num", h("b", "", odds(leg.price)),
       each_way && h("small", "muted", eachWayText(each_way)),
       deduction > 0 && h("small", "ink-warn", `Rule 4: ${deduction}% off`)),
-    h("div", "results", result(win, ""), each_way && result(place, "Place: ")));
+    h("div", "results", result(win, "", leg.runner >= FIRST_LINE_RUNNER), each_way && result(place, "Place: ")));
 }
 
 /** @param {LegOutcome | null} known @param {string} part */
-function result(known, part) {
+function result(known, part, isOnLine = false) {
   if (!known) return badge(`${part}Pending`);
   const { outcome, numerator, denominator } = known;
+  if (isOnLine && denominator === 2) return badge(word(`HALF_${outcome}`), TONES[outcome]);
   return badge([part, word(outcome), outcome === "DEAD_HEAT" && ` ${numerator}/${denominator}`], TONES[outcome]);
 }

@@ -81,7 +81,8 @@ function overround(book, side) {
 }
 
 /** @param {Market} market @param {Runner} runner */
-function outcome({ result }, { runner, status, removed }) {
+function outcome({ result }, { runner, status, removed, line_result }) {
+  if (line_result) return badge(word(line_result), status === "WINNER" ? "good" : "");
   if (removed != null) return badge(`Non-runner, ${removed / 1000}%`, "warn");
   if (status !== "WINNER") return badge(word(status));
   const share = result?.fractions.find((row) => row.runner === runner && row.numerator < row.denominator);

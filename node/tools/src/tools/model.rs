@@ -216,7 +216,7 @@ impl Inner {
                     return self.call(Request::GetMarket { market });
                 }
                 let id = MarketId::new(0, self.markets.len() as u64);
-                let market = Market::new(id, *definition)?;
+                let market = Market::in_format(stakehold_actors::domain::format::NEWEST, id, *definition)?;
                 let view = market.view();
                 self.created.insert(reference, id);
                 self.markets.insert(id, Served { published: market.sequence(), market, feeds: Vec::new() });

@@ -8,6 +8,7 @@ use stakehold_actors::domain::{
 
 use super::{
     cell::Cell,
+    lines,
     market::{Market, worst},
     matching::{No, With},
     rules::liability,
@@ -51,17 +52,26 @@ impl Market {
             })
         };
         let worth: Vec<_> = self.live.iter().map(worth).collect();
+        if self.definition.winners == 0 {
+            return lines::least_profit(&self.definition, &worth);
+        }
         worst(&worth, usize::from(self.definition.winners), self.definition.complete)
     }
 
     /// Each runner that needs a hedge, with its side and pot.
     fn hedges_needed(&self, call: &CashOut) -> Vec<(RunnerId, Side, i128)> {
-        let positions = self.live.iter().map(|runner| self.position(call.account, *runner));
+        let contest = if self.definition.winners == 0 { 2 } else { self.live.len().max(1) };
+        self.live.chunks(contest).flat_map(|runners| self.hedges_among(call, runners)).collect()
+    }
+
+    /// The same for the runners of one line, or all.
+    fn hedges_among(&self, call: &CashOut, runners: &[RunnerId]) -> Vec<(RunnerId, Side, i128)> {
+        let positions = runners.iter().map(|runner| self.position(call.account, *runner));
         let swings: Vec<i64> = positions.map(|(win, lose)| win - lose).collect();
         let has_one_sign = swings.iter().all(|swing| *swing > 0) || swings.iter().all(|swing| *swing < 0);
-        let is_levelled = has_one_sign && self.definition.complete && self.definition.winners == 1;
+        let is_levelled = has_one_sign && self.definition.complete && self.definition.winners <= 1;
         let level = swings.iter().copied().min_by_key(|swing| swing.abs()).filter(|_| is_levelled).unwrap_or(0);
-        let hedges = self.live.iter().zip(&swings).map(|(runner, swing)| {
+        let hedges = runners.iter().zip(&swings).map(|(runner, swing)| {
             let side = if *swing > level { Side::Lay } else { Side::Back };
             (*runner, side, i128::from(swing.abs_diff(level)) * i128::from(call.share_bp) / 10_000)
         });

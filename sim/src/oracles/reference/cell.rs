@@ -22,6 +22,7 @@ use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 use super::{
     filing::SEALS,
     lifecycle::Moves,
+    lines,
     market::Market,
     payments::Payment,
     sportsbook::Book,
@@ -478,12 +479,16 @@ impl Cell {
                 Ok(receipt(*account, reference, Minor::ZERO, wallet.available))
             }
             Command::CreateMarket { definition, .. } => {
-                self.create_market(definition, NonRunners::Uncovered, Catalogue::default())
+                let non_runners = if definition.winners == 0 { NonRunners::None } else { NonRunners::Uncovered };
+                self.create_market(definition, non_runners, Catalogue::default())
             }
             Command::CreateMarketWith { definition, options, default_non_runners, .. }
             | Command::CreateFirmMarket { definition, options, default_non_runners, .. } => {
-                let default =
-                    if options.catalogue.flags.cross_matching { NonRunners::None } else { *default_non_runners };
+                let default = if options.catalogue.flags.cross_matching || definition.winners == 0 {
+                    NonRunners::None
+                } else {
+                    *default_non_runners
+                };
                 let verdict = self.create_market(
                     definition,
                     options.non_runners.unwrap_or(default),
@@ -544,9 +549,11 @@ impl Cell {
             d.complete && d.winners == 1 && (2..=32).contains(&ids.len()) && non_runners == NonRunners::None;
         let right = self.cells.cell_of(kind::EVENT, d.event.0) == self.id
             && ids.len() == d.runners.len()
-            && ids.last().is_some_and(|last| *last <= RUNNER_ID_MAX)
+            && match d.winners {
+                0 => self.format >= SAFEGUARDS && lines::is_valid(d) && non_runners == NonRunners::None,
+                _ => ids.last().is_some_and(|last| *last <= RUNNER_ID_MAX),
+            }
             && ids.len() <= RUNNERS_MAX
-            && d.winners >= 1
             && (may_cross || !catalogue.flags.cross_matching)
             && catalogue.validate(d).is_ok()
             && (catalogue == Catalogue::default() || self.format >= CATALOGUE)

@@ -11,6 +11,7 @@ use stakehold_actors::domain::{
 use super::{
     auction::Auctions,
     cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES, SAFEGUARDS},
+    lines,
     market::Market,
     rules::{Ratio, commission, fits, reduced, reduced_winnings, share},
 };
@@ -182,6 +183,13 @@ impl Market {
     /// Stores the result, if it fits.
     fn take_result(&mut self, given: &MarketResult) -> Result<(), Refusal> {
         let (winners, mut result, mut finishing_order) = (usize::from(self.definition.winners), given.clone(), vec![]);
+        if winners == 0 && *given != MarketResult::Void {
+            self.result = Some(lines::take(&self.definition, given).ok_or(Refusal::InvalidResult)?.1);
+            return Ok(());
+        }
+        if let MarketResult::Score(_) = given {
+            return Err(Refusal::InvalidResult);
+        }
         if let MarketResult::FinishingOrder(order) = given {
             let named = order.concat();
             let has_gap = order.is_empty() || order[..order.len() - 1].contains(&vec![]);
@@ -271,6 +279,15 @@ impl Market {
     /// One floor over the exact values on all runners.
     fn net(&self, position: impl Fn(RunnerId) -> (i64, i64)) -> i64 {
         let Some(MarketResult::Fractions(fractions)) = &self.result else { return 0 };
+        if self.definition.winners == 0 {
+            let (score, _) =
+                lines::take(&self.definition, &MarketResult::Fractions(fractions.clone())).expect("it was stored");
+            return lines::net(
+                &self.definition,
+                score,
+                &Vec::from_iter(self.live.iter().map(|runner| position(*runner))),
+            );
+        }
         let mut exact = Ratio::ZERO;
         for (runner, fraction) in fractions {
             let (win, lose) = position(*runner);

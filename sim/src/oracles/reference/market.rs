@@ -19,6 +19,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
+use super::lines;
 use super::{auction::Auctions, delay::Waiting, rules::cost};
 use crate::table::Table;
 
@@ -331,6 +332,9 @@ impl Market {
         }
         let worth: Vec<(i64, i64)> =
             self.live.iter().map(|runner| worth.get(runner).copied().unwrap_or_default()).collect();
+        if self.definition.winners == 0 {
+            return lines::exposure(&self.definition, &worth);
+        }
         (-worst(&worth, usize::from(self.definition.winners), self.definition.complete)).max(0)
     }
 

@@ -76,8 +76,12 @@ impl Standing {
     fn of(market: &Market) -> Self {
         let removed = market.definition.runners.iter().filter_map(|r| Some((r.id, *market.factors.get(&r.id)?)));
         let removals = market.removals.iter().map(|runner| (*runner, market.factors[runner])).collect();
+        let is_pushed = |runner: &&RunnerId| match &market.result {
+            Some(MarketResult::Fractions(listed)) => listed.iter().all(|(id, _)| id != *runner),
+            _ => false,
+        };
         Self {
-            removed: removed.collect(),
+            removed: removed.chain(market.live.iter().filter(is_pushed).map(|runner| (*runner, 0))).collect(),
             removals,
             result: market.result.clone(),
             order: market.finishing_order.clone(),

@@ -21,7 +21,7 @@ impl Cell {
             if let Some(terms) = offer.each_way.filter(|terms| !(terms.is_standard() && has_places)) {
                 let fits = |place: &Market| {
                     let (win, place) = (market.definition(), place.definition());
-                    place.event == win.event && place.winners > win.winners
+                    place.event == win.event && place.winners > win.winners && !win.has_lines()
                 };
                 self.market(terms.place_market).filter(|place| fits(place)).ok_or(Refusal::InvalidPlaceMarket)?;
             }
@@ -67,7 +67,7 @@ impl Cell {
         result: &MarketResult,
     ) -> Result<(), Refusal> {
         let named = match result {
-            MarketResult::Void => return Ok(()),
+            MarketResult::Void | MarketResult::Score(_) => return Ok(()),
             MarketResult::Fractions(_) => 1,
             MarketResult::FinishingOrder(_) if self.format < format::MARKET_SAFEGUARDS => {
                 return Err(Refusal::InvalidResult);

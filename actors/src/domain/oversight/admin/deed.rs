@@ -264,6 +264,7 @@ impl Deed {
 fn describe(result: &MarketResult) -> String {
     let fractions = match result {
         MarketResult::Void => return "void".into(),
+        MarketResult::Score(score) => return format!("score: {score}"),
         MarketResult::Fractions(fractions) => fractions,
         MarketResult::FinishingOrder(order) => {
             let position = |tied: &Vec<RunnerId>| tied.iter().map(RunnerId::to_string).collect::<Vec<_>>().join("=");

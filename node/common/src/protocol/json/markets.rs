@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
         delay::DelayRules,
+        lines::LineResult,
         options::NonRunners,
         starting_price::Reconciliation,
         types::{
@@ -22,6 +23,7 @@ use utoipa::ToSchema;
 pub use super::new_market::number_runners;
 use super::{
     catalogue::{MarketFlags, catalogue_fields},
+    lines::{Goals, Line},
     mirror, named,
 };
 pub use super::{
@@ -49,6 +51,14 @@ mirror! {
         removed_at: Option<u64>,
         /// In hundredths, once the market is reconciled.
         starting_price: Option<u32>,
+        /// In a line market: the id that this team, or under or over, has on every line.
+        #[schema(value_type = Option<u64>)]
+        selection: Option<RunnerId>,
+        #[schema(value_type = Option<f64>)]
+        handicap: Option<Line>,
+        /// In a settled line market: `WON`, `HALF_WON`, `PUSH`, `HALF_LOST` or `LOST`.
+        #[schema(value_type = Option<String>)]
+        line_result: Option<LineResult>,
     }
 }
 
@@ -57,12 +67,13 @@ mirror! {
 pub struct RunnerFraction {
     #[schema(value_type = u64)]
     pub runner: RunnerId,
-    /// 1/1 for a winner, 0/1 for a loser, j/k in a dead heat of k for j places.
+    /// 1/1 for a winner, 0/1 for a loser, j/k in a dead heat of k for j places. On a line, 1/2 and 0/2 are half a win
+    /// and half a loss, and a push has no entry.
     pub numerator: u32,
     pub denominator: u32,
 }
 
-/// A runner in a dead heat is a `WINNER`.
+/// A runner in a dead heat is a `WINNER`. One whose line pushes is `VOID`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum RunnerStatus {
@@ -102,7 +113,7 @@ impl From<MarketResult> for ResultView {
             MarketResult::Void => Self { void: true, fractions: Vec::new() },
             MarketResult::Fractions(fractions) => Self { void: false, fractions: fractions_out(fractions) },
             // Only requests have one.
-            MarketResult::FinishingOrder(_) => Self { void: false, fractions: Vec::new() },
+            MarketResult::FinishingOrder(_) | MarketResult::Score(_) => Self { void: false, fractions: Vec::new() },
         }
     }
 }
@@ -113,7 +124,7 @@ impl From<ResultView> for MarketResult {
     }
 }
 
-/// A result: exactly one of `winners`, `fractions`, `order` and `void: true`.
+/// A result: exactly one of `winners`, `fractions`, `order`, `score` and `void: true`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Settle {
@@ -129,6 +140,9 @@ pub struct Settle {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<Vec<u64>>>)]
     pub order: Option<Vec<Vec<RunnerId>>>,
+    /// The final score, for a handicap or goal-line market.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub score: Option<Goals>,
     #[serde(default)]
     pub void: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -150,12 +164,13 @@ impl Settle {
     /// # Errors
     /// A message unless exactly one kind of result is given.
     pub fn named(self) -> Result<(Named, Option<Reference>), &'static str> {
-        let named = match (self.winners, self.fractions, self.order, self.void) {
-            (Some(winners), None, None, false) => Named::Winners(winners),
-            (None, Some(fractions), None, false) => Named::Result(fractions_in(fractions)),
-            (None, None, Some(order), false) => Named::Result(MarketResult::FinishingOrder(order)),
-            (None, None, None, true) => Named::Result(MarketResult::Void),
-            _ => return Err("Give exactly one of `winners`, `fractions`, `order` and `void`: true."),
+        let named = match (self.winners, self.fractions, self.order, self.score, self.void) {
+            (Some(winners), None, None, None, false) => Named::Winners(winners),
+            (None, Some(fractions), None, None, false) => Named::Result(fractions_in(fractions)),
+            (None, None, Some(order), None, false) => Named::Result(MarketResult::FinishingOrder(order)),
+            (None, None, None, Some(score), false) => Named::Result(MarketResult::Score(score.into())),
+            (None, None, None, None, true) => Named::Result(MarketResult::Void),
+            _ => return Err("Give exactly one of `winners`, `fractions`, `order`, `score` and `void`: true."),
         };
         Ok((named, self.reference))
     }
@@ -166,6 +181,7 @@ impl Settle {
             MarketResult::Void => Self { void: true, ..base },
             MarketResult::Fractions(fractions) => Self { fractions: Some(fractions_out(fractions)), ..base },
             MarketResult::FinishingOrder(order) => Self { order: Some(order), ..base },
+            MarketResult::Score(score) => Self { score: Some(score.into()), ..base },
         }
     }
 }
@@ -245,6 +261,7 @@ pub struct Market {
     #[schema(value_type = i64)]
     pub matched: Minor,
     pub runners: Vec<Runner>,
+    /// 0 in a handicap or goal-line market.
     pub winners: u16,
     pub complete: bool,
     pub bet_delay_s: u16,
@@ -312,17 +329,26 @@ impl From<MarketView> for Market {
             Some(MarketResult::Fractions(shares)) => {
                 shares.iter().filter(|(_, share)| share.numerator > 0).map(|(runner, _)| *runner).collect()
             }
-            Some(MarketResult::Void | MarketResult::FinishingOrder(_)) | None => BTreeSet::new(),
+            Some(MarketResult::Void | MarketResult::FinishingOrder(_) | MarketResult::Score(_)) | None => {
+                BTreeSet::new()
+            }
         };
         let with_status = |runner: RunnerView| {
+            let on_line = definition.has_lines().then_some(runner.runner);
+            let line_result = match &view.result {
+                Some(MarketResult::Fractions(fractions)) => on_line.map(|id| LineResult::among(fractions, id)),
+                _ => None,
+            };
             let status = match view.result {
+                _ if line_result == Some(LineResult::Push) => RunnerStatus::Void,
                 _ if runner.removed.is_some() => RunnerStatus::Removed,
                 None => RunnerStatus::Active,
                 Some(MarketResult::Void) => RunnerStatus::Void,
                 Some(_) if winners.contains(&runner.runner) => RunnerStatus::Winner,
                 Some(_) => RunnerStatus::Loser,
             };
-            Runner { status: Some(status), ..runner.into() }
+            let (selection, handicap) = on_line.map(|id| (id.selection(), Line(id.handicap()))).unzip();
+            Runner { status: Some(status), selection, handicap, line_result, ..runner.into() }
         };
         Self {
             market: summary.market,

@@ -58,6 +58,8 @@ pub mod forecast;
 pub mod founding;
 #[doc(hidden)]
 pub mod lenient;
+#[doc(hidden)]
+pub mod lines;
 pub mod log;
 #[doc(hidden)]
 pub mod logins;

@@ -108,14 +108,14 @@ words!(
     "`COVERED`: margins include a reserve, so removing a runner leaves no account in debt. `UNCOVERED`: margins are \
      smaller, and the operator bears such debts. `NONE`: no runner can be removed."
 );
-words!(BettingType, "ODDS", "What a price means: decimal odds. Line and handicap markets are not offered.");
+words!(BettingType, "ODDS", "What a price means: decimal odds, also in a handicap market.");
 words!(LadderType, "CLASSIC", "The prices that orders may have.");
 words!(
     LapseReason,
     "TURNED_IN_PLAY" "RUNNER_REMOVED" "MARKET_CLOSED" "RECONCILED",
     "Why an order's unmatched part lapsed."
 );
-words!(BetOutcome, "WON" "LOST" "DEAD_HEAT" "VOID", "From the bettor's side: a lay on a loser has won.");
+words!(BetOutcome, "WON" "LOST" "DEAD_HEAT" "VOID", "From the bettor's side: a lay on a loser has won. On a line, half a win is `WON`, and a push is `VOID`.");
 words!(
     OrderType,
     "LIMIT" "LIMIT_ON_CLOSE" "MARKET_ON_CLOSE",

@@ -15,7 +15,9 @@ use utoipa::ToSchema;
 
 use super::{
     catalogue::{MarketFlags, catalogue_fields},
-    lenient, mirror, named, time,
+    lenient,
+    lines::{Line, define_runners, winners_of},
+    mirror, named, time,
 };
 use crate::protocol::rule_texts::ODDS_MARKETS_ONLY;
 
@@ -33,6 +35,10 @@ mirror! {
         factor: Option<u32>,
         /// Jockey, draw and the like: up to 40 entries, each limited as a name is.
         metadata: BTreeMap<String, String>,
+        /// A multiple of 0.25. It makes the market a line market, whose runners are pairs: home and away with opposite
+        /// handicaps, or under and over with the same goal line. Their ids default to 1 and 2.
+        #[schema(value_type = Option<f64>)]
+        handicap: Option<Line>,
     }
 }
 
@@ -56,8 +62,8 @@ pub struct CreateMarket {
     #[serde(deserialize_with = "runners")]
     #[schema(min_items = 1, max_items = 1_000)]
     pub runners: Vec<NewRunner>,
+    /// A line market has 0, which is its default.
     #[serde(default = "one")]
-    #[schema(minimum = 1)]
     pub winners: u16,
     /// Whether one of the listed runners must win.
     #[serde(default = "yes")]
@@ -132,17 +138,15 @@ fn runners<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<NewRunner>,
         id: Option<RunnerId>,
         name: String,
         factor: Option<u32>,
-        handicap: Option<f64>,
+        handicap: Option<Line>,
         #[serde(default)]
         metadata: BTreeMap<String, String>,
     }
 
     let given = Vec::<Given>::deserialize(deserializer)?;
-    if given.iter().any(|runner| runner.handicap.is_some_and(|handicap| handicap != 0.0)) {
-        return Err(D::Error::custom(ODDS_MARKETS_ONLY));
-    }
-    let numbered = number_runners(given.iter().map(|runner| (runner.id, runner.name.clone())).collect());
-    let runners = numbered.into_iter().zip(given);
+    let defined =
+        define_runners(given.iter().map(|runner| (runner.id, runner.name.clone(), runner.handicap)).collect());
+    let runners = defined.map_err(D::Error::custom)?.into_iter().zip(given);
     Ok(runners
         .map(|(runner, Given { factor, metadata, .. })| NewRunner { factor, metadata, ..runner.into() })
         .collect())
@@ -187,13 +191,14 @@ impl CreateMarket {
     }
 
     pub fn into_parts(self) -> (MarketDefinition, Option<Reference>) {
+        let runners: Vec<RunnerDefinition> = self.runners.into_iter().map(Into::into).collect();
         let definition = MarketDefinition {
             event: self.event,
             event_name: self.event_name,
             name: self.name,
             market_type: self.market_type,
-            runners: self.runners.into_iter().map(Into::into).collect(),
-            winners: self.winners,
+            winners: winners_of(&runners, self.winners),
+            runners,
             complete: self.complete,
             bet_delay_s: self.bet_delay_s,
             min_stake: self.min_stake,

@@ -10,8 +10,11 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-use super::named;
 pub use super::order_state::{Order, OrderFill, OrderStatus, Orders};
+use super::{
+    lines::{Line, runner_at},
+    named,
+};
 
 /// One order of a batch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -19,6 +22,10 @@ pub use super::order_state::{Order, OrderFill, OrderStatus, Orders};
 pub struct PlaceOrder {
     #[schema(value_type = u64)]
     pub runner: RunnerId,
+    /// In a line market, `runner` may be the selection, with its handicap here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<f64>)]
+    pub handicap: Option<Line>,
     #[schema(value_type = named::Side)]
     pub side: Side,
     #[schema(value_type = named::Price)]
@@ -50,6 +57,7 @@ pub struct PlaceOrder {
 impl From<PlaceOrder> for NewOrder {
     fn from(order: PlaceOrder) -> Self {
         let PlaceOrder { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only, .. } = order;
+        let runner = runner_at(runner, order.handicap.map(|line| line.0));
         Self { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only }
     }
 }
@@ -66,6 +74,7 @@ impl From<NewOrder> for PlaceOrder {
             fill_or_kill,
             min_fill,
             post_only,
+            handicap: None,
             order_ref: None,
             strategy_ref: None,
         }
@@ -91,6 +100,10 @@ pub struct Place {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub runner: Option<RunnerId>,
+    /// In a line market, `runner` may be the selection, with its handicap here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<f64>)]
+    pub handicap: Option<Line>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Side>)]
     pub side: Option<Side>,
@@ -165,6 +178,7 @@ impl Place {
         if let Some(orders) = self.orders {
             let single = [
                 ("runner", self.runner.is_some()),
+                ("handicap", self.handicap.is_some()),
                 ("side", self.side.is_some()),
                 ("price", self.price.is_some()),
                 ("size", self.size.is_some()),
@@ -181,7 +195,7 @@ impl Place {
         }
         let missing = |name| format!("The body has no `{name}`: an order needs `runner`, `side`, `price` and `size`.");
         let order = NewOrder {
-            runner: self.runner.ok_or_else(|| missing("runner"))?,
+            runner: runner_at(self.runner.ok_or_else(|| missing("runner"))?, self.handicap.map(|line| line.0)),
             side: self.side.ok_or_else(|| missing("side"))?,
             price: self.price.ok_or_else(|| missing("price"))?,
             size: self.size.ok_or_else(|| missing("size"))?,

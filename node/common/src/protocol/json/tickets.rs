@@ -240,7 +240,8 @@ impl From<Ticket> for sportsbook::Ticket {
 
 impl From<sportsbook::Leg> for TicketLeg {
     fn from(sportsbook::Leg { market, runner, price, each_way, deduction, win, place }: sportsbook::Leg) -> Self {
-        let (each_way, win, place) = (each_way.map(Into::into), win.map(Into::into), place.map(Into::into));
+        let win = win.map(|result| LegOutcome::of(runner, result));
+        let (each_way, place) = (each_way.map(Into::into), place.map(Into::into));
         Self { market, runner, price, each_way, deduction, win, place }
     }
 }
@@ -249,6 +250,16 @@ impl From<TicketLeg> for sportsbook::Leg {
     fn from(TicketLeg { market, runner, price, each_way, deduction, win, place }: TicketLeg) -> Self {
         let (each_way, win, place) = (each_way.map(Into::into), win.map(Into::into), place.map(Into::into));
         Self { market, runner, price, each_way, deduction, win, place }
+    }
+}
+
+impl LegOutcome {
+    /// On a line, a denominator of 2 is no dead heat: half of the leg is decided, and the other half is returned.
+    #[doc(hidden)]
+    pub fn of(runner: RunnerId, result: LegResult) -> Self {
+        let known = Self::from(result);
+        let is_half_won = known.outcome == LegWord::DeadHeat && runner != runner.selection();
+        if is_half_won { Self { outcome: LegWord::Won, ..known } } else { known }
     }
 }
 

@@ -21,7 +21,10 @@ use super::{Failure, Output, Session, markets::view, parse, show};
 use crate::{
     client::ClientError,
     protocol::{
-        json::markets::{number_runners, outright},
+        json::{
+            lines::{Goals, Line, define_runners, winners_of},
+            markets::outright,
+        },
         rule_texts::ODDS_MARKETS_ONLY,
     },
     sys::world::SystemClock,
@@ -67,7 +70,7 @@ struct NewMarket {
 struct NewRunner {
     id: Option<Value>,
     name: String,
-    handicap: Option<f64>,
+    handicap: Option<Line>,
 }
 
 /// The arguments of all other verbs.
@@ -77,6 +80,7 @@ struct Change {
     market_id: String,
     bet_delay: Option<Value>,
     winners: Option<Vec<Value>>,
+    score: Option<Goals>,
     selection_id: Option<Value>,
     reduction_factor: Option<Value>,
 }
@@ -110,7 +114,10 @@ async fn execute(session: &Session<'_>, HookArgs { verb, arguments }: &HookArgs)
         }
         "settle" => {
             let (market, change) = target()?;
-            let result = result(&view(session, Request::GetMarket { market }).await?, change.winners)?;
+            let result = match change.score {
+                Some(score) => MarketResult::Score(score.into()),
+                None => result(&view(session, Request::GetMarket { market }).await?, change.winners)?,
+            };
             Request::Settle { market, result, reference }
         }
         "remove-runner" => {
@@ -136,7 +143,7 @@ async fn create(session: &Session<'_>, new: NewMarket) -> Result<Value, ClientEr
     let market = created.summary.market;
     session.call(Request::PutEvent { event: Box::new(event), reference: session.reference(None) }).await?;
     session.call(Request::OpenMarket { market }).await?;
-    let selections: Vec<RunnerId> = created.runners.iter().map(|runner| runner.runner).collect();
+    let selections: Vec<RunnerId> = created.runners.iter().map(|runner| runner.runner.selection()).collect();
     Ok(json!({"marketId": format!("1.{market}"), "eventId": id.to_string(), "selectionIds": selections}))
 }
 
@@ -147,6 +154,10 @@ impl NewMarket {
         Ok(Category { id, name: known.map_or_else(|| format!("Sport {id}"), |(_, name)| name.into()) })
     }
 
+    fn has_handicap(&self) -> bool {
+        self.runners.iter().any(|runner| runner.handicap.is_some_and(|line| line.0.quarters() != 0))
+    }
+
     fn options(&self) -> MarketOptions {
         let flags = MarketFlags {
             in_play: self.turn_in_play_enabled.unwrap_or(true),
@@ -154,23 +165,27 @@ impl NewMarket {
             starting_price: self.bsp_market.unwrap_or(false),
             ..MarketFlags::default()
         };
-        let non_runners = Some(if flags.cross_matching { NonRunners::None } else { NonRunners::Uncovered });
+        let non_runners =
+            Some(if flags.cross_matching || self.has_handicap() { NonRunners::None } else { NonRunners::Uncovered });
         MarketOptions { non_runners, catalogue: Box::new(Catalogue { flags, ..Catalogue::default() }) }
     }
 
     fn definition(self, event: &Event) -> Result<MarketDefinition, ClientError> {
-        let has_handicap = self.runners.iter().any(|runner| runner.handicap.is_some_and(|handicap| handicap != 0.0));
-        if has_handicap || self.betting_type.is_some_and(|word| !word.eq_ignore_ascii_case("ODDS")) {
+        let betting_type = if self.has_handicap() { "ASIAN_HANDICAP_DOUBLE_LINE" } else { "ODDS" };
+        if self.betting_type.is_some_and(|word| !word.eq_ignore_ascii_case(betting_type)) {
             return Err(ClientError::Setup(format!("The market cannot be created: {ODDS_MARKETS_ONLY}.")));
         }
         let mut runners = Vec::new();
-        for NewRunner { id, name, .. } in self.runners {
-            runners.push((id.map(|id| number("id", Some(id), parse::runner)).transpose()?, name));
+        for NewRunner { id, name, handicap } in self.runners {
+            runners.push((id.map(|id| number("id", Some(id), parse::runner)).transpose()?, name, handicap));
         }
+        let runners = define_runners(runners)
+            .map_err(|why| ClientError::Setup(format!("The market cannot be created: {why}.")))?;
         Ok(MarketDefinition {
             name: self.market_name.unwrap_or_else(|| "Match Odds".into()),
             market_type: self.market_type.unwrap_or_else(|| "MATCH_ODDS".into()),
-            runners: number_runners(runners),
+            winners: winners_of(&runners, 1),
+            runners,
             commission_bp: number("marketBaseRate", self.market_base_rate.or(Some(5.into())), parse::basis_points)?,
             start: event.open_date,
             ..MarketDefinition::win(event.event, &event.name, [])

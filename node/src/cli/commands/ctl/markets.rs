@@ -4,8 +4,12 @@ use clap::{Args, Subcommand, builder::BoolishValueParser};
 use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
+        lines::{Handicap, LINES_MAX, LineKind, LineResult, Score},
         options::{MarketOptions, NonRunners},
-        types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
+        types::{
+            EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerDefinition, RunnerId,
+            WinFraction,
+        },
     },
 };
 use stakehold_raft::seam::Clock as _;
@@ -14,7 +18,10 @@ use super::{Output, Session, book, market_catalogue, market_data, parse, show, u
 use crate::{
     client::ClientError,
     protocol::{
-        json::markets::{number_runners, outright},
+        json::{
+            markets::{number_runners, outright},
+            word,
+        },
         rule_texts::{MINIMUM_STAKE, REMOVAL},
     },
     sys::world::SystemClock,
@@ -84,6 +91,7 @@ pub enum MarketsCommand {
     /// Settle a market with its result.
     #[command(after_help = "Examples:\n  stakehold ctl markets settle 100000001 --winner 1\n  \
                             stakehold ctl markets settle 100000001 --order 3,1=4,2\n  \
+                            stakehold ctl markets settle 100000001 --score 2-1\n  \
                             stakehold ctl markets settle 100000001 --fraction 1=1/2 --fraction 2=1/2 --fraction 3=0")]
     Settle(SettleArgs),
     /// Correct a settlement that is not final.
@@ -141,10 +149,17 @@ pub struct CreateArgs {
     #[arg(long, default_value = "WIN")]
     market_type: String,
     /// NAME, or NUMBER=NAME; once for each runner.
-    #[arg(long = "runner", required = true, value_parser = parse::named_runner)]
+    #[arg(long = "runner", required_unless_present = "goal_lines", value_parser = parse::named_runner)]
     runners: Vec<(Option<RunnerId>, String)>,
+    /// A handicap market: the first runner's handicaps, such as -0.5,0,0.25 or -2..2 in steps of 0.25. Name the home
+    /// team and then the away team with --runner.
+    #[arg(long, value_name = "LINES", value_parser = lines, allow_hyphen_values = true, group = "lines")]
+    handicaps: Option<Lines>,
+    /// A goal-line market, such as 2.5,2.75 or 0.5..4.5. Its runners are Under and Over.
+    #[arg(long, value_name = "LINES", value_parser = lines, group = "lines", conflicts_with = "runners")]
+    goal_lines: Option<Lines>,
     /// Number of winning runners.
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = 1, conflicts_with = "lines")]
     winners: u16,
     /// A runner that is not listed may win.
     #[arg(long)]
@@ -209,6 +224,9 @@ struct ResultArgs {
     /// Standard each-way terms need this.
     #[arg(long, value_name = "RUNNERS", value_delimiter = ',', value_parser = position)]
     order: Vec<Position>,
+    /// The final score of a handicap or goal-line market, such as 2-1.
+    #[arg(long, value_name = "HOME-AWAY")]
+    score: Option<Score>,
     /// Void the market and refund all bets.
     #[arg(long)]
     void: bool,
@@ -223,15 +241,46 @@ fn position(text: &str) -> Result<Position, String> {
     tied.map(|runner| parse::runner(runner.trim())).collect::<Result<_, _>>().map(Position)
 }
 
+#[derive(Clone, Debug)]
+struct Lines(Vec<Handicap>);
+
+fn lines(text: &str) -> Result<Lines, String> {
+    let mut lines = Vec::new();
+    for part in text.split(',') {
+        let (from, to) = part.split_once("..").unwrap_or((part, part));
+        let (from, to) = (from.parse::<Handicap>()?.quarters(), to.parse::<Handicap>()?.quarters());
+        lines.extend((from.min(to)..=from.max(to)).filter_map(|quarters| Handicap::from_quarters(quarters.into())));
+        if lines.len() > LINES_MAX {
+            return Err(format!("a market has at most {LINES_MAX} lines"));
+        }
+    }
+    Ok(Lines(lines))
+}
+
 impl CreateArgs {
-    fn definition(self) -> MarketDefinition {
-        MarketDefinition {
+    fn runners(&self) -> Result<Vec<RunnerDefinition>, ClientError> {
+        let (kind, named, lines) = match (&self.handicaps, &self.goal_lines) {
+            (Some(lines), _) => (LineKind::Handicap, self.runners.clone(), lines),
+            (None, Some(lines)) => (LineKind::Goals, vec![(None, "Under".into()), (None, "Over".into())], lines),
+            (None, None) => return Ok(number_runners(self.runners.clone())),
+        };
+        let selections = number_runners(named).try_into().ok();
+        selections.and_then(|selections| kind.runners(&selections, lines.0.iter().copied())).ok_or_else(|| {
+            ClientError::Setup(
+                "A handicap market needs --runner twice, home and then away, with numbers below 2^31.".into(),
+            )
+        })
+    }
+
+    fn definition(self) -> Result<MarketDefinition, ClientError> {
+        let runners = self.runners()?;
+        Ok(MarketDefinition {
             event: EventId(self.event),
             event_name: self.event_name,
             name: self.name,
             market_type: self.market_type,
-            runners: number_runners(self.runners),
-            winners: self.winners,
+            runners,
+            winners: if self.handicaps.or(self.goal_lines).is_some() { 0 } else { self.winners },
             complete: !self.incomplete,
             bet_delay_s: self.bet_delay,
             min_stake: self.min_stake.unwrap_or(Minor(100)),
@@ -240,7 +289,7 @@ impl CreateArgs {
             start: self.start,
             market_cap: self.market_cap,
             event_cap: self.event_cap,
-        }
+        })
     }
 }
 
@@ -251,7 +300,7 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
             let (open, reference) = (args.open, session.reference(args.reference.clone()));
             let options =
                 MarketOptions { non_runners: args.non_runners, catalogue: Box::new(args.catalogue.clone().into()) };
-            let create = Request::create_market(args.definition(), options, reference);
+            let create = Request::create_market(args.definition()?, options, reference);
             if open { Request::OpenMarket { market: view(session, create).await?.summary.market } } else { create }
         }
         MarketsCommand::List(args) => return market_catalogue::list(session, *args).await,
@@ -338,6 +387,9 @@ async fn result(session: &Session<'_>, market: MarketId, args: ResultArgs) -> Re
     if args.void {
         return Ok(MarketResult::Void);
     }
+    if let Some(score) = args.score {
+        return Ok(MarketResult::Score(score));
+    }
     if !args.order.is_empty() {
         return Ok(MarketResult::FinishingOrder(args.order.into_iter().map(|tied| tied.0).collect()));
     }
@@ -363,12 +415,17 @@ fn market(view: &MarketView, details: &Details) -> String {
         (Some(_), last) => format!("version {}{}", view.settlement, final_suffix(last)),
     };
     let commission = u64::from(definition.commission_bp);
+    let winners = match definition.winners {
+        0 => "one on each line".to_owned(),
+        winners => format!("{winners}{}", if definition.complete { "" } else { ", others may win" }),
+    };
+    let is_scored = definition.has_lines() && matches!(view.result, Some(MarketResult::Fractions(_)));
     let mut facts = vec![
         ("Market", summary.market.to_string()),
         ("Event", show::name(&event(summary))),
         ("Name", show::name(&format!("{} ({})", summary.name, summary.market_type))),
         ("Status", show::status(summary.status, summary.in_play).content()),
-        ("Winners", format!("{}{}", definition.winners, if definition.complete { "" } else { ", others may win" })),
+        ("Winners", winners),
         ("Non-runners", details.non_runners.to_string()),
         ("Commission", format!("{} %", show::price(commission))),
         ("Stakes", format!("{} to {}", definition.min_stake, definition.max_stake)),
@@ -389,6 +446,7 @@ fn market(view: &MarketView, details: &Details) -> String {
         };
         let state = match (runner.removed, share) {
             (Some(factor), _) => format!("removed, {}", show::factor(factor)),
+            _ if is_scored => word(LineResult::of_fraction(share)).to_lowercase().replace('_', " "),
             (None, Some(WinFraction { numerator: 0, .. })) => "lost".into(),
             (None, Some(f)) if f.numerator == f.denominator => "won".into(),
             (None, Some(f)) => format!("dead heat {}/{}", f.numerator, f.denominator),

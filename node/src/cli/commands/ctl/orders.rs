@@ -1,6 +1,8 @@
 //! `ctl orders`.
 
+use crate::protocol::json::lines::runner_at;
 use clap::{Args, Subcommand};
+use stakehold_actors::domain::lines::Handicap;
 use stakehold_actors::{
     api::{CancelOrder, CancelReport, Details, NewOrder, PlaceReport, Request, Response, WhichOrder},
     domain::{
@@ -71,6 +73,9 @@ pub struct PlaceArgs {
     /// The runner's number in this market.
     #[arg(long, value_parser = parse::runner)]
     runner: RunnerId,
+    /// In a handicap or goal-line market: the line, such as -0.25, of runner 1 or 2.
+    #[arg(long, allow_hyphen_values = true)]
+    handicap: Option<Handicap>,
     #[command(flatten)]
     stake: StakeArgs,
     /// Decimal odds, such as 3.50.
@@ -184,7 +189,7 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
         (None, None) => return Err(ClientError::Setup("Say how much with --back or --lay.".into())),
     };
     let order = NewOrder {
-        runner: args.runner,
+        runner: runner_at(args.runner, args.handicap),
         side,
         price: args.price,
         size,

@@ -129,8 +129,13 @@ pub fn market(text: &str) -> Result<MarketId, String> {
     number(text, "a market").map(MarketId)
 }
 
+/// A number, or a selection with its signed handicap, such as `1-0.25`.
 pub fn runner(text: &str) -> Result<RunnerId, String> {
-    number(text, "a runner").map(RunnerId)
+    let Some(sign) = text.trim_end().rfind(['+', '-']).filter(|at| *at > 0) else {
+        return number(text, "a runner").map(RunnerId);
+    };
+    let selection = RunnerId(number(text[..sign].trim(), "a runner")?);
+    selection.at(text[sign..].parse()?).ok_or_else(|| "expected a selection before the handicap, such as 1-0.25".into())
 }
 
 pub fn order(text: &str) -> Result<OrderId, String> {

@@ -5,7 +5,7 @@ use stakehold_actors::{
     api::sportsbook::BookRequest,
     domain::{
         sportsbook::{LegRequest, LegResult, PricePolicy, Ticket, TicketId, TicketRequest, line_count},
-        types::{AccountId, Minor, Reference},
+        types::{AccountId, Minor, Reference, RunnerId},
     },
 };
 
@@ -123,7 +123,7 @@ pub fn describe(ticket: &Ticket) -> String {
     for leg in &ticket.legs {
         let deduction = show::maybe((leg.deduction > 0).then(|| format!("{} %", leg.deduction)));
         let (market, runner, price) = (leg.market.to_string(), leg.runner.to_string(), show::price(leg.price.into()));
-        legs.add_row([market, runner, price, deduction, result(leg.win), result(leg.place)]);
+        legs.add_row([market, runner, price, deduction, result(leg.runner, leg.win), result(leg.runner, leg.place)]);
     }
     let lines = line_count(ticket.legs.len(), &ticket.sizes, ticket.each_way);
     let each_way = if ticket.each_way { ", each-way" } else { "" };
@@ -150,9 +150,14 @@ pub fn list(tickets: &[Ticket], next: Option<u64>) -> String {
     show::page(&table, "tickets", "--before", next)
 }
 
-fn result(result: Option<LegResult>) -> String {
-    show::maybe(result.map(LegOutcome::from).map(|LegOutcome { outcome, numerator, denominator }| match outcome {
-        LegWord::DeadHeat => format!("{} {numerator}/{denominator}", show::word(outcome)),
-        LegWord::Won | LegWord::Lost | LegWord::Void => show::word(outcome),
-    }))
+fn result(runner: RunnerId, result: Option<LegResult>) -> String {
+    show::maybe(result.map(|result| LegOutcome::of(runner, result)).map(
+        |LegOutcome { outcome, numerator, denominator }| match outcome {
+            LegWord::DeadHeat => format!("{} {numerator}/{denominator}", show::word(outcome)),
+            LegWord::Won | LegWord::Lost if denominator == 2 && runner != runner.selection() => {
+                format!("HALF {}", show::word(outcome))
+            }
+            LegWord::Won | LegWord::Lost | LegWord::Void => show::word(outcome),
+        },
+    ))
 }

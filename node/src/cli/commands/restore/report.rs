@@ -108,6 +108,7 @@ fn result_json(result: &MarketResult) -> Value {
     match result {
         MarketResult::Void => json!({"void": true}),
         MarketResult::FinishingOrder(order) => json!({"order": order}),
+        MarketResult::Score(score) => json!({"score": score}),
         MarketResult::Fractions(fractions) => {
             let fractions = fractions.iter().map(|(runner, fraction)| {
                 json!({"runner": runner, "numerator": fraction.numerator, "denominator": fraction.denominator})

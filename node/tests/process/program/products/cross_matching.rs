@@ -126,9 +126,9 @@ async fn markets_that_cannot_be_offered_are_refused_with_the_reason() {
         ("winners", json!(2), "one winner"),
         ("complete", json!(false), "complete market"),
         ("runners", json!(vec![json!({"name": "A"}); 33]), "2 to 32 runners"),
-        ("betting_type", json!("ASIAN_HANDICAP_DOUBLE_LINE"), "line and handicap markets are not offered"),
-        ("ladder_type", json!("LINE_RANGE"), "line and handicap markets are not offered"),
-        ("runners", json!([{"name": "A", "handicap": -1.5}]), "line and handicap markets are not offered"),
+        ("betting_type", json!("ASIAN_HANDICAP_DOUBLE_LINE"), "give its runners a `handicap`"),
+        ("ladder_type", json!("LINE_RANGE"), "are not offered"),
+        ("runners", json!([{"name": "A", "handicap": -1.5}, {"name": "B", "handicap": 1.5}]), "one winner"),
     ] {
         let runners = json!([{"name": "A"}, {"name": "B"}, {"name": "C"}]);
         let mut body = json!({"event": 1, "name": "Win", "runners": runners, "flags": {"cross_matching": true}});

@@ -3,6 +3,7 @@
 mod batches;
 mod cash_out;
 mod cross_matching;
+mod lines;
 mod starting_price;
 
 use serde_json::{Value, json};

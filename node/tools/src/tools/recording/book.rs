@@ -169,7 +169,7 @@ impl RecordedMarket {
                 self.define(definition, &mut before, &mut difference);
             }
             for entry in &change.runners {
-                let runner = RunnerId(entry.runner);
+                let runner = entry.id();
                 for (side, price, size) in self.totals(entry) {
                     self.set(runner, side, price, size, &mut before);
                 }
@@ -235,7 +235,7 @@ impl RecordedMarket {
         };
         let mut totals = BTreeMap::new();
         for (side, ranks) in table.by_side() {
-            let known = self.tables.entry((RunnerId(change.runner), side)).or_default();
+            let known = self.tables.entry((change.id(), side)).or_default();
             // Start each known price at zero, so that it is removed unless a rank still names it.
             totals.extend(known.values().map(|(price, _)| ((side, *price), Micros(0))));
             for &Ranked { rank, price, size } in ranks {

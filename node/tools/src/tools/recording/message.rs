@@ -1,7 +1,10 @@
 //! The `mcm` messages of the exchange-stream format, each with changes to one or more markets. [`json`](super::json)
 //! parses them.
 
-use stakehold_actors::domain::types::{RunnerId, Side};
+use stakehold_actors::domain::{
+    lines::Handicap,
+    types::{RunnerId, Side},
+};
 
 use super::decimal::Micros;
 
@@ -35,7 +38,30 @@ pub struct RunnerChange {
     pub traded: Traded,
 }
 
+/// A handicap that is on no line is ignored here. The survey then finds the market unsupported.
+fn runner_at(selection: RunnerId, handicap: Micros) -> RunnerId {
+    Handicap::from_millionths(handicap.0).and_then(|handicap| selection.at(handicap)).unwrap_or(selection)
+}
+
+impl RunnerEntry {
+    /// The exchange's runner, whose id includes the handicap.
+    pub(crate) fn id(&self) -> RunnerId {
+        runner_at(self.runner, self.handicap)
+    }
+}
+
+impl Definition {
+    pub(crate) fn has_lines(&self) -> bool {
+        self.betting_type == "ASIAN_HANDICAP_DOUBLE_LINE"
+    }
+}
+
 impl RunnerChange {
+    /// The exchange's runner, whose id includes the handicap.
+    pub(crate) fn id(&self) -> RunnerId {
+        runner_at(RunnerId(self.runner), self.handicap)
+    }
+
     /// The changes to the ranked table for `offers`. Full ladders have no table.
     pub fn table(&self, offers: Offers) -> Option<&Sides<Ranked>> {
         match offers {

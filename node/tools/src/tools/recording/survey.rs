@@ -11,6 +11,10 @@ use stakehold_actors::domain::{
     ladder::Tick,
     types::{Minor, RunnerId},
 };
+use stakehold_actors::domain::{
+    lines::Handicap,
+    types::{EventId, MarketDefinition},
+};
 
 use super::{
     book::{Outlook, liability},
@@ -67,6 +71,7 @@ pub struct MarketSurvey {
     /// The forms in which offers were recorded, each with the entry of [`UNITS`] that it needs.
     offers: BTreeMap<Offers, i64>,
     handicaps: bool,
+    off_lines: bool,
     off_ladder: bool,
     digest: DefaultHasher,
 }
@@ -171,12 +176,14 @@ impl MarketSurvey {
         self.close = (definition.status == Status::Closed).then(|| self.close.unwrap_or(number));
         for entry in &definition.runners {
             self.handicaps |= entry.handicap.0 != 0;
-            if entry.status == RunnerStatus::Removed {
+            self.off_lines |= Handicap::from_millionths(entry.handicap.0).is_none();
+            // On a line, that is a push.
+            if entry.status == RunnerStatus::Removed && !definition.has_lines() {
                 self.removals.entry(entry.runner).or_insert(number);
                 continue;
             }
             self.removals.remove(&entry.runner);
-            if !self.named.iter().any(|named| named.runner == entry.runner) {
+            if !self.named.iter().any(|named| named.id() == entry.id()) {
                 self.named.push(entry.clone());
             }
         }
@@ -187,7 +194,7 @@ impl MarketSurvey {
     }
 
     fn change(&mut self, change: &RunnerChange) {
-        self.mentioned.insert(RunnerId(change.runner));
+        self.mentioned.insert(change.id());
         self.handicaps |= change.handicap.0 != 0;
         for (_, levels) in change.ladders.by_side() {
             levels.iter().for_each(|&(price, size)| self.offer(Offers::All, price, size));
@@ -223,10 +230,10 @@ impl MarketSurvey {
     /// The runners that can have offers, with their names if known. Excludes runners removed from the start, and
     /// includes those that have changes but appear in no definition.
     pub fn runners(&self) -> Vec<(RunnerId, Option<String>)> {
-        let named: BTreeSet<RunnerId> = self.named.iter().map(|entry| entry.runner).collect();
+        let named: BTreeSet<RunnerId> = self.named.iter().map(RunnerEntry::id).collect();
         let unnamed = self.mentioned.difference(&named).filter(|runner| !self.removals.contains_key(runner));
         let unnamed = unnamed.map(|runner| (*runner, None));
-        self.named.iter().map(|entry| (entry.runner, entry.name.clone())).chain(unnamed).collect()
+        self.named.iter().map(|entry| (entry.id(), entry.name.clone())).chain(unnamed).collect()
     }
 
     pub fn outlook(&self) -> Outlook {
@@ -250,8 +257,11 @@ impl MarketSurvey {
     /// Why the exchange cannot replay this kind of market, if so.
     pub fn unsupported(&self) -> Option<String> {
         let (first, _) = self.definitions();
-        if first.betting_type != "ODDS" {
-            return Some(format!("its betting type is {}, only ODDS is supported", first.betting_type));
+        if first.betting_type != "ODDS" && !first.has_lines() {
+            return Some(format!(
+                "its betting type is {}, only ODDS and ASIAN_HANDICAP_DOUBLE_LINE are supported",
+                first.betting_type
+            ));
         }
         if let Some(ladder) = first.price_ladder.as_deref().filter(|&ladder| ladder != "CLASSIC") {
             return Some(format!("its prices are on the {ladder} ladder, only CLASSIC is supported"));
@@ -261,8 +271,21 @@ impl MarketSurvey {
                 "its prices are not on the CLASSIC ladder, and the recording holds no definition of it".into(),
             );
         }
-        if self.handicaps {
-            return Some("its runners have handicaps".into());
+        if self.handicaps && !first.has_lines() {
+            return Some("its runners have handicaps, and no definition pairs them".into());
+        }
+        let lines = MarketDefinition {
+            winners: 0,
+            ..MarketDefinition::win(
+                EventId(0),
+                "",
+                self.runners().into_iter().map(|(id, name)| (id.0, name.unwrap_or_default())),
+            )
+        };
+        if first.has_lines() && (self.off_lines || lines.check_lines().is_err()) {
+            return Some(
+                "it is ASIAN_HANDICAP_DOUBLE_LINE, but its runners are not pairs on lines in steps of 0.25".into(),
+            );
         }
         if first.market_type == "EACH_WAY" {
             return Some("it is an each-way market".into());

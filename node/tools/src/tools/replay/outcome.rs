@@ -1,7 +1,11 @@
 //! Converts recorded market definitions into the exchange's definitions and results.
 
-use stakehold_actors::domain::types::{EventId, Minor};
-use stakehold_actors::domain::types::{MarketDefinition, MarketResult, RunnerDefinition, RunnerId, WinFraction};
+use std::collections::BTreeMap;
+
+use stakehold_actors::domain::{
+    lines::{LineKind, LineResult, distinct_scores},
+    types::{EventId, MarketDefinition, MarketResult, Minor, RunnerDefinition, RunnerId, WinFraction},
+};
 
 use crate::{
     protocol::bounds::NAME_CHARACTERS_MAX,
@@ -19,7 +23,7 @@ pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
     let won = count_winners(&last);
     // Zero means that any number may win, so use the actual number.
     let winners = if last.winners > 0 { last.winners } else { won.max(1) as u16 };
-    MarketDefinition {
+    let definition = MarketDefinition {
         event: EventId(event_number(&first.event)),
         event_name: short(&first.event_name.clone().unwrap_or_else(|| format!("recorded event {}", first.event))),
         name: short(&first.name.clone().unwrap_or_else(|| format!("{market_type} {name}"))),
@@ -39,7 +43,34 @@ pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
         start: None,
         market_cap: None,
         event_cap: None,
-    }
+    };
+    if first.has_lines() { with_lines(definition) } else { definition }
+}
+
+fn with_lines(definition: MarketDefinition) -> MarketDefinition {
+    /// Leaves room for the handicap.
+    const NAME_CHARS: usize = NAME_CHARACTERS_MAX - 8;
+    let [first, second] =
+        [0, 1].map(|at| definition.runners.get(at).map(|runner| runner.id.handicap()).unwrap_or_default());
+    let runners = definition.runners.iter().filter_map(|runner| {
+        let name = runner.name.replace(&runner.id.to_string(), &runner.id.selection().to_string());
+        let selection = RunnerDefinition { id: runner.id, name: name.chars().take(NAME_CHARS).collect() };
+        LineKind::of_pair(first, second).runner(&selection, runner.id.handicap())
+    });
+    MarketDefinition { runners: runners.collect(), winners: 0, complete: true, ..definition }
+}
+
+/// A recording has no score. This finds the smallest that agrees with every runner's status, or voids the market.
+fn line_result(definition: &Definition, market: &MarketDefinition) -> MarketResult {
+    let statuses: BTreeMap<_, _> = definition.runners.iter().map(|entry| (entry.id(), entry.status)).collect();
+    let agrees = |(runner, result): (RunnerId, LineResult)| match statuses.get(&runner) {
+        Some(RunnerStatus::Winner) => !matches!(result, LineResult::Lost | LineResult::HalfLost),
+        Some(RunnerStatus::Loser) => !matches!(result, LineResult::Won | LineResult::HalfWon),
+        Some(RunnerStatus::Removed) => !matches!(result, LineResult::Won | LineResult::Lost),
+        _ => true,
+    };
+    let score = distinct_scores().find(|score| market.line_results(*score).all(agrees));
+    score.filter(|_| count_winners(definition) > 0).map_or(MarketResult::Void, MarketResult::Score)
 }
 
 /// Makes a name valid: replaces control characters and truncates it.
@@ -61,6 +92,9 @@ fn count_winners(definition: &Definition) -> u32 {
 /// Without a winner the market is void, unless an unlisted runner may have won. With more winners than places, all
 /// share the places evenly, because a recording does not say which of them tied.
 pub fn result(definition: &Definition, market: &MarketDefinition, live: &[RunnerId]) -> MarketResult {
+    if market.has_lines() {
+        return line_result(definition, market);
+    }
     let won = |runner: &RunnerId| {
         definition.runners.iter().any(|entry| entry.runner == *runner && entry.status == RunnerStatus::Winner)
     };

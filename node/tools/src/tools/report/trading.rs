@@ -154,6 +154,8 @@ fn winners(market: &Market, result: &ResultView) -> String {
         let name = format!("{} ({})", runner.map_or("", |runner| &runner.name), share.runner);
         if share.numerator == share.denominator {
             name
+        } else if market.winners == 0 {
+            format!("{name} half")
         } else {
             format!("{name} {}/{}", share.numerator, share.denominator)
         }

@@ -7,6 +7,7 @@ use stakehold_actors::domain::{
 
 use super::super::{
     cell::{Cell, SAFEGUARDS},
+    lines,
     market::Market,
 };
 
@@ -38,6 +39,10 @@ impl Cell {
             |runner| prices.iter().find(|(id, _)| id == runner).map_or(0.0, |(_, price)| f64::from(*price) / 100.0);
         let unlisted = if market.definition.complete { 0 } else { 1_000 };
         let prices: Vec<f64> = market.live.iter().map(price).chain(vec![0.0; unlisted]).collect();
+        if market.definition.winners == 0 {
+            let hundredths: Vec<i64> = prices.iter().map(|price| (price * 100.0).round() as i64).collect();
+            return (!lines::has_sure_profit(&market.definition, &hundredths)).then_some(prices);
+        }
         (!is_short(&prices, market.definition.winners.into(), 1)).then_some(prices)
     }
 
@@ -108,7 +113,7 @@ impl Cell {
         let handicaps = self.book.listings.get(&id).into_iter().flat_map(|listing| &listing.standard_legs);
         let places = handicaps.map(|is_handicap| terms(self.markets[&id].live.len(), *is_handicap).0).max();
         let is_enough = |places| match result {
-            MarketResult::Void => true,
+            MarketResult::Void | MarketResult::Score(_) => true,
             MarketResult::Fractions(_) => places == 1,
             MarketResult::FinishingOrder(order) => order.concat().len() >= places || order.last() == Some(&vec![]),
         };

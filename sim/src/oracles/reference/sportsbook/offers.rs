@@ -69,7 +69,9 @@ impl Cell {
                 self.format >= SAFEGUARDS && market.definition.winners == 1 && market.definition.complete;
             if let Some(terms) = offer.each_way.filter(|terms| !may_be_standard || terms.place_market.0 != 0) {
                 let (win, place) = (&market.definition, self.markets.get(&terms.place_market).map(|m| &m.definition));
-                place.filter(|p| p.event == win.event && p.winners > win.winners).ok_or(Refusal::InvalidPlaceMarket)?;
+                place
+                    .filter(|p| p.event == win.event && (1..p.winners).contains(&win.winners))
+                    .ok_or(Refusal::InvalidPlaceMarket)?;
             }
         }
         let epoch = next_epoch(market);

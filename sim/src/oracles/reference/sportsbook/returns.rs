@@ -60,7 +60,7 @@ fn result(market: &Standing, runner: RunnerId) -> Option<LegResult> {
     match market.result.as_ref()? {
         MarketResult::Void => Some(LegResult::Void),
         MarketResult::Fractions(shares) => shares.iter().find(|(id, _)| *id == runner).map(|s| LegResult::Ran(s.1)),
-        MarketResult::FinishingOrder(_) => unreachable!("a market stores fractions"),
+        MarketResult::FinishingOrder(_) | MarketResult::Score(_) => unreachable!("a market stores fractions"),
     }
 }
 
@@ -80,7 +80,7 @@ pub fn lines(ticket: &Ticket) -> Vec<(Vec<&Leg>, bool)> {
 pub fn due(ticket: &Ticket) -> Option<Minor> {
     let result = |leg: &Leg, is_place: bool| if is_place { leg.place } else { leg.win };
     let is_lost = |(legs, is_place): &(Vec<&Leg>, bool)| {
-        legs.iter().any(|leg| matches!(result(leg, *is_place), Some(LegResult::Ran(share)) if share.numerator == 0))
+        legs.iter().any(|leg| matches!(result(leg, *is_place), Some(LegResult::Ran(share)) if share.numerator == 0 && !is_half(leg, share)))
     };
     if lines(ticket).iter().all(is_lost) { Some(Minor::ZERO) } else { total(ticket, result) }
 }
@@ -88,6 +88,11 @@ pub fn due(ticket: &Ticket) -> Option<Minor> {
 /// `None` if it is no amount any more.
 pub fn greatest(ticket: &Ticket) -> Option<Minor> {
     total(ticket, |_, _| Some(LegResult::Ran(WinFraction { numerator: 1, denominator: 1 })))
+}
+
+/// Whether half of a leg on a quarter line has pushed.
+fn is_half(leg: &Leg, share: WinFraction) -> bool {
+    leg.runner.handicap().quarters() % 2 != 0 && share.denominator == 2
 }
 
 fn total(ticket: &Ticket, result: impl Fn(&Leg, bool) -> Option<LegResult>) -> Option<Minor> {
@@ -98,7 +103,8 @@ fn total(ticket: &Ticket, result: impl Fn(&Leg, bool) -> Option<LegResult>) -> O
             let LegResult::Ran(share) = result(leg, is_place)? else { continue };
             let divisor = leg.each_way.filter(|_| is_place).map_or(1, |terms| i64::from(terms.divisor));
             let winnings = (i64::from(leg.price) - 100) * (100 - i64::from(leg.deduction));
-            line = line * share.numerator * (10_000 * divisor + winnings);
+            let returned = if is_half(leg, share) { 10_000 } else { 0 };
+            line *= i64::from(share.numerator) * (10_000 * divisor + winnings) + returned;
             over = over * share.denominator * (10_000 * divisor);
         }
         (sum, sum_over) = (sum * &over + line * &sum_over, sum_over * over);

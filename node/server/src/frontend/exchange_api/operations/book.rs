@@ -122,7 +122,9 @@ async fn book(call: &Call<'_>, id: MarketId, params: &Params) -> Result<Option<M
     };
     let orders = group(&orders, |detail| Some(detail.order.runner));
     let sources = Sources { params, state: &state, depth, starting, orders };
-    let runners = view.runners.iter().filter(|runner| params.selection_id.is_none_or(|id| id == runner.runner.0));
+    let runners = view.runners.iter().filter(|runner| {
+        params.selection_id.is_none_or(|id| market::runner_at(id, params.handicap) == Some(runner.runner))
+    });
     Ok(Some(MarketBook {
         market_id: MarketRef(id),
         is_market_data_delayed: false,
@@ -189,8 +191,8 @@ impl Sources<'_> {
         };
         let overall = params.match_projection.filter(|_| params.include_overall_position != Some(false));
         Runner {
-            selection_id: id,
-            handicap: Decimal::ZERO,
+            selection_id: id.selection(),
+            handicap: market::handicap(id),
             status: market::runner_status(state, runner),
             total_matched: Money(book.map_or(runner.matched, |book| book.matched)),
             adjustment_factor: market::adjustment_factor(state, runner),

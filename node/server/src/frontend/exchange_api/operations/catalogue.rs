@@ -6,7 +6,7 @@ use std::{
 };
 
 use stakehold_actors::domain::{
-    catalogue::{BettingType, LadderType, MarketRow, MarketState},
+    catalogue::{LadderType, MarketRow, MarketState},
     types::{MarketId, Minor, RunnerId},
 };
 
@@ -56,7 +56,7 @@ object! {
         bsp_market: bool,
         market_time: Time,
         suspend_time: Time,
-        betting_type: BettingType,
+        betting_type: market::BettingType,
         turn_in_play_enabled: bool,
         market_type: String,
         regulator: String,
@@ -133,7 +133,7 @@ fn describe(state: &MarketState) -> Description {
         bsp_market: catalogue.flags.starting_price,
         market_time: market::market_time(state),
         suspend_time: market::suspend_time(state),
-        betting_type: catalogue.betting_type,
+        betting_type: market::BettingType::of(state.view.definition.winners),
         turn_in_play_enabled: catalogue.flags.in_play,
         market_type: state.view.summary.market_type.clone(),
         regulator: catalogue.regulator.as_deref().unwrap_or(market::regulator_code(state)).into(),
@@ -156,9 +156,9 @@ fn runners(mut state: MarketState, has_metadata: bool) -> Vec<Runner> {
             metadata
         });
         Runner {
-            selection_id: runner.runner,
-            runner_name: runner.name,
-            handicap: Decimal::ZERO,
+            selection_id: runner.runner.selection(),
+            runner_name: market::runner_name(&state.view.definition, runner.runner, &runner.name).into(),
+            handicap: market::handicap(runner.runner),
             sort_priority,
             metadata,
         }

@@ -21,6 +21,7 @@ use stakehold_actors::{
 };
 
 use self::summary::{Bet, GroupBy, Groups, Market, Summary};
+use super::super::wire::market::runner_at;
 use super::common::{Window, allows, allows_ref, bets_by_market, check_count, check_handicap};
 use crate::frontend::exchange_api::{
     call::{Call, Orders, READS_AT_ONCE, gather, read},
@@ -194,7 +195,9 @@ impl Params {
     }
 
     fn selects(&self, OrderDetail { order, facts, .. }: &OrderDetail) -> bool {
-        let is_runner = |named: &Selection| (named.market_id.0, named.selection_id) == (order.market, order.runner.0);
+        let is_runner = |named: &Selection| {
+            named.market_id.0 == order.market && runner_at(named.selection_id, named.handicap) == Some(order.runner)
+        };
         self.side.is_none_or(|side| side == order.side)
             && allows_ref(&self.customer_order_refs, facts.refs.order_ref.as_ref())
             && allows_ref(&self.customer_strategy_refs, facts.refs.strategy_ref.as_ref())

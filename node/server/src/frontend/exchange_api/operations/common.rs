@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
+    lines::Handicap,
     order_details::OrderDetail,
     types::{MarketId, Minor, OrderId, OrderView, Reference},
 };
@@ -17,7 +18,6 @@ use crate::frontend::exchange_api::{
 const WEIGHT_MAX: usize = 200;
 /// The only wallet.
 pub const WALLET: &str = "UK";
-pub const NO_HANDICAPS: &str = "this exchange has no line or handicap markets";
 
 params! { NoParams {} }
 
@@ -93,10 +93,8 @@ pub fn check_weight(weight: usize) -> Result<(), Fault> {
 }
 
 pub fn check_handicap(handicap: Option<Decimal>) -> Result<(), Fault> {
-    match handicap {
-        None | Some(Decimal::ZERO) => Ok(()),
-        Some(_) => Err(Fault::invalid(format!("`handicap` must be 0: {NO_HANDICAPS}."))),
-    }
+    let is_line = Handicap::from_millionths(handicap.unwrap_or_default().0).is_some();
+    if is_line { Ok(()) } else { Err(Fault::invalid(format!("`handicap` must be {}.", Handicap::RULE))) }
 }
 
 pub fn check_currency(call: &Call<'_>, code: &str) -> Result<(), Fault> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::{
-    api::{Request, Response},
+    api::{MarketView, Request, Response},
     domain::{
         market_data::RunnerPosition,
         settlement::commission,
@@ -43,7 +43,9 @@ async fn in_market(
     params: &Params,
     discount_bp: u32,
 ) -> Result<Option<Market>, Fault> {
-    let state = call.market(market).await?.filter(|state| state.view.summary.status != MarketStatus::Closed);
+    // The published answer has no handicap, so it covers only ODDS markets.
+    let is_listed = |view: &MarketView| view.summary.status != MarketStatus::Closed && !view.definition.has_lines();
+    let state = call.market(market).await?.filter(|state| is_listed(&state.view));
     let Some(state) = state else { return Ok(None) };
     let request = Request::Position { account: call.account, market };
     let mut runners = read!(call, request, Response::Position(view) => view.runners)?.unwrap_or_default();

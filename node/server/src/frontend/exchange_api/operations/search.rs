@@ -15,18 +15,20 @@ use stakehold_actors::{
     },
 };
 
-use super::common::{NO_HANDICAPS, OrderStatus, allows, check_count};
+use super::common::{OrderStatus, allows, check_count};
 use crate::frontend::exchange_api::{
     call::{Call, Orders, gather, read},
     fault::Fault,
-    wire::{Id, MarketRef, Time, TimeRange, market},
+    wire::{
+        Id, MarketRef, Time, TimeRange,
+        market::{self, BettingType},
+    },
 };
 
 const MARKET_IDS_MAX: usize = 1_000;
 /// Venues, countries, market types and race types together.
 const LABELS_MAX: usize = 500;
 
-words! { BettingType { Odds, Line, Range, AsianHandicapDoubleLine, AsianHandicapSingleLine, FixedOdds } }
 words! { BetDelayModel { Passive, Dynamic } }
 
 params! {
@@ -86,8 +88,8 @@ impl MarketFilter {
     }
 
     fn check(&self) -> Result<(), Fault> {
-        if !allows(&self.market_betting_types, &BettingType::Odds) {
-            return Err(Fault::invalid(format!("`marketBettingTypes` must include ODDS: {NO_HANDICAPS}.")));
+        if !self.market_betting_types.is_empty() && !self.market_betting_types.iter().any(BettingType::is_offered) {
+            return Err(Fault::invalid(format!("`marketBettingTypes` selects nothing. {}", BettingType::OFFERED)));
         }
         if self.text_query.chars().count() > NAME_CHARS_MAX {
             return Err(Fault::invalid(format!("`textQuery` may have {NAME_CHARS_MAX} characters.")));
@@ -129,6 +131,7 @@ impl MarketFilter {
         };
         let competition = event.competition.as_ref();
         allows(&self.market_ids, &MarketRef(summary.market))
+            && allows(&self.market_betting_types, &BettingType::of(row.winners))
             && allows(&self.exchange_ids, &Id(1))
             && allows(&self.event_ids, &Id(event.event.0))
             && allows(&self.event_type_ids, &market::event_type(event).0)

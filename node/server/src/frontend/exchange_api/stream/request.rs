@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 
 use super::status::{Code, Failure};
 use crate::{
-    frontend::exchange_api::wire::{Id, MarketRef, lenient},
+    frontend::exchange_api::wire::{Id, MarketRef, lenient, market::BettingType},
     protocol::cursor::Cursor,
 };
 
@@ -63,17 +63,6 @@ pub struct MarketFilter {
     pub bet_delay_models: Vec<BetDelayModel>,
     pub bsp_market: Option<bool>,
     pub turn_in_play_enabled: Option<bool>,
-}
-
-#[derive(Debug, PartialEq, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum BettingType {
-    Odds,
-    Line,
-    Range,
-    AsianHandicapDoubleLine,
-    AsianHandicapSingleLine,
-    FixedOdds,
 }
 
 #[derive(Debug, PartialEq, Deserialize)]
@@ -199,10 +188,8 @@ impl Members {
 
     fn into_market_subscription(self) -> Result<Request, Failure> {
         let types = &self.market_filter.betting_types;
-        if !types.is_empty() && !types.contains(&BettingType::Odds) {
-            return Err(
-                Code::InvalidRequest.because("This exchange has only ODDS markets, no line or handicap markets.")
-            );
+        if !types.is_empty() && !types.iter().any(BettingType::is_offered) {
+            return Err(Code::InvalidRequest.because(BettingType::OFFERED));
         }
         let (terms, DataFilter { fields, ladder_levels }) = (self.terms()?, self.market_data_filter);
         let levels = clamp(ladder_levels, 1..=LEVELS_MAX as u64).unwrap_or(LEVELS_DEFAULT) as usize;

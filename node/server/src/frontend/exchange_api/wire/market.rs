@@ -1,7 +1,13 @@
 //! A market's published attributes. Clients require some that are optional here, so those have defaults.
 
-use serde::Serialize;
-use stakehold_actors::domain::{catalogue::MarketState, events::Event, types::MarketResult, views::RunnerView};
+use serde::{Deserialize, Serialize};
+use stakehold_actors::domain::{
+    catalogue::MarketState,
+    events::Event,
+    lines::{self, Handicap, LineResult},
+    types::{MarketDefinition, MarketResult, RunnerId},
+    views::RunnerView,
+};
 
 use super::{Decimal, Id, Time};
 
@@ -52,6 +58,49 @@ pub fn adjustment_factor(state: &MarketState, runner: &RunnerView) -> Option<Dec
     runner.removed.or_else(|| state.catalogue.runners.get(&runner.runner)?.factor).map(Decimal::from_thousandths)
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum BettingType {
+    Odds,
+    Line,
+    Range,
+    AsianHandicapDoubleLine,
+    AsianHandicapSingleLine,
+    FixedOdds,
+}
+
+impl BettingType {
+    /// A sentence for a filter that names neither.
+    pub const OFFERED: &str = "This exchange has only ODDS and ASIAN_HANDICAP_DOUBLE_LINE markets.";
+
+    pub fn of(winners: u16) -> Self {
+        if winners == 0 { Self::AsianHandicapDoubleLine } else { Self::Odds }
+    }
+
+    pub fn is_offered(&self) -> bool {
+        matches!(self, Self::Odds | Self::AsianHandicapDoubleLine)
+    }
+}
+
+pub fn handicap(runner: RunnerId) -> Decimal {
+    Decimal::from_hundredths(25 * runner.handicap().quarters())
+}
+
+/// The stream leaves out a handicap of 0.
+pub fn hc(runner: RunnerId) -> Option<Decimal> {
+    Some(handicap(runner)).filter(|handicap| *handicap != Decimal::ZERO)
+}
+
+/// `None` if no market can have this selection at this handicap.
+pub fn runner_at(selection: u64, handicap: Option<Decimal>) -> Option<RunnerId> {
+    RunnerId(selection).at(Handicap::from_millionths(handicap.unwrap_or_default().0)?)
+}
+
+/// Without the handicap, which clients show by themselves.
+pub fn runner_name<'a>(definition: &MarketDefinition, runner: RunnerId, name: &'a str) -> &'a str {
+    if definition.has_lines() { lines::selection_name(runner, name) } else { name }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum RunnerStatus {
@@ -61,12 +110,17 @@ pub enum RunnerStatus {
     Removed,
 }
 
-/// Every runner of a void market is `REMOVED`, and every runner in a dead heat is a `WINNER`.
+/// Every runner of a void market is `REMOVED`, as is one whose line pushes. A dead heat and half a win make a `WINNER`.
 pub fn runner_status(state: &MarketState, runner: &RunnerView) -> RunnerStatus {
     match (&state.view.result, runner.removed) {
         (_, Some(_)) | (Some(MarketResult::Void), _) => RunnerStatus::Removed,
-        // A market shows a finishing order as fractions.
-        (None | Some(MarketResult::FinishingOrder(_)), None) => RunnerStatus::Active,
+        // A market shows a finishing order or a score as fractions.
+        (None | Some(MarketResult::FinishingOrder(_) | MarketResult::Score(_)), None) => RunnerStatus::Active,
+        (Some(MarketResult::Fractions(shares)), None)
+            if LineResult::among(shares, runner.runner) == LineResult::Push =>
+        {
+            RunnerStatus::Removed
+        }
         (Some(MarketResult::Fractions(shares)), None) => {
             let has_won = shares.iter().any(|(id, share)| *id == runner.runner && share.numerator > 0);
             if has_won { RunnerStatus::Winner } else { RunnerStatus::Loser }

@@ -21,7 +21,7 @@ pub struct Price(pub u32);
 
 /// Any other number, in millionths. Reading rounds to that unit, which removes the noise of a client's floating-point
 /// arithmetic: `2.3000000000000003` is 2.3.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Decimal(pub i64);
 
 impl Money {

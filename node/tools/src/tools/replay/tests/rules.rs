@@ -288,6 +288,24 @@ fn a_recording_that_ends_early_is_void() {
 }
 
 #[test]
+fn a_handicap_market_has_a_book_for_each_line_and_the_score_of_its_statuses() {
+    let change = |status, statuses: [&str; 4], offers| {
+        let runners = [(7, -1.0), (8, 1.0), (7, 0.0), (8, 0.0)].into_iter().zip(statuses);
+        let runners = runners.map(|((id, hc), status)| format!(r#"{{"id":{id},"hc":{hc},"status":"{status}"}}"#));
+        let runners = runners.collect::<Vec<_>>().join(",");
+        format!(
+            r#"{{"id":"1.1","marketDefinition":{{"status":"{status}","bettingType":"ASIAN_HANDICAP_DOUBLE_LINE","numberOfWinners":0,"runners":[{runners}]}},"rc":[{offers}]}}"#
+        )
+    };
+    // In one book, these would cross.
+    let offers = r#"{"id":7,"hc":-1,"atb":[[3,10]]},{"id":7,"atl":[[2,10]]}"#;
+    let lines = Lines::default().change(&change("OPEN", ["ACTIVE"; 4], offers));
+    let (report, exchange) = lines.change(&change("CLOSED", ["REMOVED", "REMOVED", "WINNER", "LOSER"], "")).replay();
+    assert_eq!((report.counts.reproduced, report.orders, report.fills), (2, 2, 0), "{:?}", report.notes);
+    assert_eq!(exchange.results()[0].1, MarketResult::Score("1-0".parse().unwrap()));
+}
+
+#[test]
 fn markets_of_other_kinds_are_named_and_skipped() {
     let kinds = [
         (r#""bettingType":"ASIAN_HANDICAP_DOUBLE_LINE","runners":[{"id":1}]"#, "ASIAN_HANDICAP_DOUBLE_LINE"),

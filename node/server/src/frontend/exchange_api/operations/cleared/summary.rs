@@ -49,6 +49,7 @@ object! {
         event_id: Id,
         market_id: MarketRef,
         selection_id: RunnerId,
+        handicap: Decimal,
         side: Side,
         bet_id: Id,
         customer_strategy_ref: Reference,
@@ -62,7 +63,8 @@ impl Key {
             event_type_id: (by >= GroupBy::EventType).then_some(market::event_type(event).0),
             event_id: (by >= GroupBy::Event).then_some(Id(event.event.0)),
             market_id: (by >= GroupBy::Market).then_some(MarketRef(order.market)),
-            selection_id: (by >= GroupBy::Runner).then_some(order.runner),
+            selection_id: (by >= GroupBy::Runner).then_some(order.runner.selection()),
+            handicap: (by >= GroupBy::Runner).then_some(market::handicap(order.runner)),
             side: (by >= GroupBy::Side).then_some(order.side),
             bet_id: (by == GroupBy::Bet).then_some(Id(order.order.0)),
             customer_strategy_ref: facts
@@ -104,7 +106,6 @@ object! {
     Summary { placed_date: Time, settled_date: Time, bet_count: usize } optional {
         #[serde(flatten)]
         key: Key,
-        handicap: Decimal,
         persistence_type: Persistence,
         order_type: OrderType,
         price_requested: Price,
@@ -146,19 +147,22 @@ impl Summary {
         let by_market = || bets.chunk_by(|a, b| Arc::ptr_eq(&a.market, &b.market));
         let profit = total(by_market().map(|bets| profit(bets, has_markets)));
         let commission = total(by_market().filter_map(|bets| Some(bets[0].market.amounts?.commission)));
-        let has_lost = profit.is_negative()
-            || single.and_then(|bet| bet.facts.cleared).is_some_and(|bet| bet.outcome == BetOutcome::Lost);
+        let outcome = single.and_then(|bet| bet.facts.cleared).map(|bet| bet.outcome);
+        let has_lost = profit.is_negative() || outcome == Some(BetOutcome::Lost);
         Self {
             placed_date: Time(details().map(|detail| detail.order.placed).fold(0, u64::max)),
             settled_date: Time(bets.iter().map(|bet| bet.at).fold(0, u64::max)),
             bet_count: bets.len(),
             key: Some(Key::of(first, by)),
-            handicap: (by >= GroupBy::Runner).then_some(Decimal::ZERO),
             persistence_type: single.map(|bet| bet.order.persistence),
             order_type: single.map(|bet| bet.facts.sp.map_or(OrderType::Limit, SpTerms::order_type)),
             price_requested: single.map(|bet| Price(bet.order.price)),
             customer_order_ref: single.and_then(|bet| bet.facts.refs.order_ref.clone()),
-            bet_outcome: is_settled.then_some(if has_lost { "LOST" } else { "WON" }),
+            bet_outcome: (is_settled && outcome != Some(BetOutcome::Void)).then_some(if has_lost {
+                "LOST"
+            } else {
+                "WON"
+            }),
             last_matched_date: details().filter_map(|detail| detail.facts.matched_at).max().map(Time),
             price_matched: has_price
                 .then(|| Decimal::average_price(details().map(|bet| bet.order.matched_value).sum(), size)),
@@ -197,6 +201,8 @@ fn describe(bet: &Bet, by: GroupBy) -> Description {
         market_type: has_market.then(|| definition.market_type.clone()),
         market_start_time: has_market.then_some(*start),
         number_of_winners: has_market.then_some(definition.winners),
-        runner_desc: runner.filter(|_| by >= GroupBy::Runner).map(|runner| runner.name.clone()),
+        runner_desc: runner
+            .filter(|_| by >= GroupBy::Runner)
+            .map(|runner| market::runner_name(definition, runner.id, &runner.name).into()),
     }
 }

@@ -12,7 +12,7 @@ use stakehold_actors::domain::{
 use super::report::{Failure, Flaw, Status, verdict};
 use crate::frontend::exchange_api::{
     operations::common::OrderStatus,
-    wire::{Decimal, Id, Money, Time},
+    wire::{Decimal, Id, Money, Time, market::runner_at},
 };
 
 words! { TimeInForce { FillOrKill } }
@@ -58,7 +58,7 @@ echoed! { MarketOnClose { liability: Decimal } }
 impl Instruction {
     /// Checks what needs no state. The market checks the rest.
     pub fn order(&self, strategy: Option<&str>) -> Result<BatchOrder, Flaw> {
-        let (runner, side) = (RunnerId(self.selection_id), self.side);
+        let (runner, side) = (runner_at(self.selection_id, self.handicap).ok_or(Flaw::InvalidRunner)?, self.side);
         let refs = OrderRefs {
             order_ref: label(self.customer_order_ref.as_deref(), ORDER_REF_MAX, Flaw::InvalidCustomerOrderRef)?,
             strategy_ref: label(strategy, STRATEGY_REF_MAX, Flaw::InvalidCustomerStrategyRef)?,

@@ -26,7 +26,7 @@ use crate::frontend::exchange_api::{
     call::Call,
     fault::Fault,
     operations::common::MarketVersion,
-    wire::{Decimal, Id, MarketRef, Time},
+    wire::{Decimal, Id, MarketRef, Time, market},
 };
 
 /// How long the report of a failure waits to learn the old order's runner and side.
@@ -111,9 +111,9 @@ async fn halves(
     let order = order.as_ref();
     let place = Instruction {
         order_type: OrderType::Limit,
-        selection_id: order.map_or(0, |order| order.runner.0),
+        selection_id: order.map_or(0, |order| order.runner.selection().0),
         side: order.map_or(Side::Back, |order| order.side),
-        handicap: Some(Decimal::ZERO),
+        handicap: Some(order.map_or(Decimal::ZERO, |order| market::handicap(order.runner))),
         limit_order: Some(LimitOrder {
             price: replace.new_price,
             size: order.map(|order| Decimal::from_money(order.size)),

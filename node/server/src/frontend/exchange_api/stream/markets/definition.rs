@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use stakehold_actors::domain::{
-    catalogue::{BettingType, LadderType, MarketState},
+    catalogue::{LadderType, MarketState},
     events::Event,
     options::NonRunners,
     starting_price::Reconciliation,
@@ -13,7 +13,7 @@ use crate::frontend::exchange_api::{
     stream::reads::is_settled,
     wire::{
         Decimal, Id, Price, Time,
-        market::{self, RunnerStatus},
+        market::{self, BettingType, RunnerStatus},
     },
 };
 
@@ -67,6 +67,8 @@ struct PriceLadder {
 #[serde(rename_all = "camelCase")]
 struct Runner<'a> {
     id: RunnerId,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hc: Option<Decimal>,
     name: &'a str,
     sort_priority: usize,
     status: RunnerStatus,
@@ -89,7 +91,7 @@ impl<'a> Definition<'a> {
             bet_delay: market::bet_delay(state),
             name: &view.summary.name,
             market_type: &view.summary.market_type,
-            betting_type: catalogue.betting_type,
+            betting_type: BettingType::of(view.definition.winners),
             price_ladder_definition: PriceLadder { r#type: catalogue.ladder_type },
             market_base_rate: market::base_rate(state),
             regulators: [market::regulator_code(state)],
@@ -121,8 +123,9 @@ impl<'a> Definition<'a> {
 
 fn runners(state: &MarketState) -> impl Iterator<Item = Runner<'_>> {
     state.view.runners.iter().zip(1..).map(|(runner, sort_priority)| Runner {
-        id: runner.runner,
-        name: &runner.name,
+        id: runner.runner.selection(),
+        hc: market::hc(runner.runner),
+        name: market::runner_name(&state.view.definition, runner.runner, &runner.name),
         sort_priority,
         status: market::runner_status(state, runner),
         adjustment_factor: market::adjustment_factor(state, runner),

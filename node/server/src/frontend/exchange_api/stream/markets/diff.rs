@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
 use super::{definition::Definition, snapshot::Snapshot};
 use crate::frontend::exchange_api::{
     stream::request::{Field, Projection},
-    wire::{MarketRef, Money, Price},
+    wire::{Decimal, MarketRef, Money, Price, market::hc},
 };
 
 pub struct View {
@@ -39,6 +39,8 @@ pub struct MarketChange<'a> {
 #[derive(Serialize)]
 struct RunnerChange {
     id: RunnerId,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hc: Option<Decimal>,
     #[serde(flatten)]
     members: BTreeMap<&'static str, Update>,
 }
@@ -113,7 +115,11 @@ fn runner_changes(before: Option<&Snapshot>, now: &Snapshot, projection: &Projec
                 members.insert(*name, new.update_from(old.ladder())?);
             }
         }
-        changes.extend((!members.is_empty()).then_some(RunnerChange { id: runner.runner, members }));
+        changes.extend((!members.is_empty()).then_some(RunnerChange {
+            id: runner.runner.selection(),
+            hc: hc(runner.runner),
+            members,
+        }));
     }
     Some(changes)
 }

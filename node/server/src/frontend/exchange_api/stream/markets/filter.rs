@@ -9,7 +9,10 @@ use stakehold_actors::domain::{
 
 use crate::frontend::exchange_api::{
     stream::request::MarketFilter,
-    wire::{Id, MarketRef, market::event_type},
+    wire::{
+        Id, MarketRef,
+        market::{BettingType, event_type},
+    },
 };
 
 /// The published race type of a market without one.
@@ -17,12 +20,13 @@ const NO_RACE_TYPE: &str = "NO_VALUE";
 
 impl MarketFilter {
     pub(super) fn admits_row(&self, row: &MarketRow) -> bool {
-        self.admits_market(&row.summary, row.flags, row.race_type.as_deref()) && self.admits_event(&row.event)
+        self.admits_market(&row.summary, row.winners, row.flags, row.race_type.as_deref())
+            && self.admits_event(&row.event)
     }
 
     /// The conditions that need no event record. They depend only on what is fixed at a market's creation.
     pub(super) fn admits_state(&self, MarketState { view, catalogue, .. }: &MarketState) -> bool {
-        self.admits_market(&view.summary, catalogue.flags, catalogue.race_type.as_deref())
+        self.admits_market(&view.summary, view.definition.winners, catalogue.flags, catalogue.race_type.as_deref())
     }
 
     pub(super) fn admits_event(&self, event: &Event) -> bool {
@@ -36,9 +40,16 @@ impl MarketFilter {
         self.event_ids.is_empty() || self.event_ids.contains(&Id(event.0))
     }
 
-    fn admits_market(&self, summary: &MarketSummary, flags: MarketFlags, race_type: Option<&str>) -> bool {
+    fn admits_market(
+        &self,
+        summary: &MarketSummary,
+        winners: u16,
+        flags: MarketFlags,
+        race_type: Option<&str>,
+    ) -> bool {
         (self.market_ids.is_empty() || self.market_ids.contains(&MarketRef(summary.market)))
             && self.admits_event_id(summary.event)
+            && (self.betting_types.is_empty() || self.betting_types.contains(&BettingType::of(winners)))
             && has_label(&self.market_types, Some(&summary.market_type))
             && has_label(&self.race_types, race_type.or(Some(NO_RACE_TYPE)))
             && self.bsp_market.is_none_or(|wanted| wanted == flags.starting_price)

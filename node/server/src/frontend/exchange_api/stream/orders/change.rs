@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
 use super::order::Order;
 use crate::frontend::exchange_api::{
     stream::request::OrderFilter,
-    wire::{Decimal, Id, MarketRef, Money, Price},
+    wire::{Decimal, Id, MarketRef, Money, Price, market::hc},
 };
 
 /// One price of a ladder of matched stakes.
@@ -48,6 +48,8 @@ pub struct MarketChange {
 #[serde(rename_all = "camelCase")]
 struct RunnerChange {
     id: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hc: Option<Decimal>,
     #[serde(skip_serializing_if = "Not::not")]
     full_image: bool,
     #[serde(skip_serializing_if = "BTreeMap::is_empty", serialize_with = "values")]
@@ -107,7 +109,11 @@ impl MarketChange {
     }
 
     fn runner(&mut self, id: RunnerId) -> &mut RunnerChange {
-        self.orc.entry(id).or_insert_with(|| RunnerChange { id: id.0, ..RunnerChange::default() })
+        self.orc.entry(id).or_insert_with(|| RunnerChange {
+            id: id.selection().0,
+            hc: hc(id),
+            ..RunnerChange::default()
+        })
     }
 }
 

@@ -1,0 +1,57 @@
+//! Episodes whose markets are handicaps and goal lines, with batches, cash-outs, tickets or firm delays.
+
+use stakehold_actors::domain::{
+    format,
+    lines::{Handicap, LineKind, Score},
+    types::{MarketDefinition, MarketResult, RunnerDefinition},
+};
+
+use super::{Episode, Failure, PLAIN_EPISODES, Run, START, Watch};
+
+/// One seed in this many also has such an episode, after its others.
+const LINE_EPISODES: u64 = 11;
+
+/// Runs the seed's episode with lines, if it has one, and adds it to `first`.
+pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -> Result<Episode, Failure> {
+    if seed <= PLAIN_EPISODES || !seed.is_multiple_of(LINE_EPISODES) {
+        return Ok(first);
+    }
+    let (has_tickets, has_delays) = (seed.is_multiple_of(2), seed.is_multiple_of(3));
+    let mut run = Run { has_lines: true, has_products: !has_tickets, has_tickets, has_delays, ..Run::new(seed, watch) };
+    // Until then, older cells refuse the markets.
+    run.raises.extend(run.world.books.cells.all().map(|cell| (START + 500, cell, format::LINES)));
+    first.add(run.run(seed, steps)?);
+    Ok(first)
+}
+
+impl Run {
+    /// Two lines, and now and then a fault.
+    pub(super) fn with_lines(&mut self, definition: MarketDefinition) -> MarketDefinition {
+        let (kind, first) = match self.rng.percent(60) {
+            true => (LineKind::Handicap, self.rng.between(-6, 4)),
+            false => (LineKind::Goals, self.rng.between(1, 12)),
+        };
+        let selections = [1, 2].map(|nth| RunnerDefinition { id: self.runner_id(nth), name: nth.to_string() });
+        let lines = [first, first + self.rng.between(-2, 6)].map(Handicap::from_quarters);
+        let mut runners = kind.runners(&selections, lines.into_iter().flatten()).expect("small numbers");
+        match self.rng.below(40) {
+            0 => runners.swap(1, 3),
+            1 => runners.swap(2, 3),
+            2 => runners.truncate(3),
+            _ => {}
+        }
+        MarketDefinition { runners, winners: 0, complete: self.rng.percent(97), ..definition }
+    }
+
+    /// A score, or the fractions of one, which may be spoilt.
+    pub(super) fn score(&mut self, definition: &MarketDefinition) -> MarketResult {
+        let score = Score { home: self.rng.below(3) as u16, away: self.rng.below(3) as u16 };
+        if !definition.has_lines() || self.rng.percent(80) {
+            return MarketResult::Score(score);
+        }
+        let listed = definition.line_results(score).filter_map(|(runner, result)| Some((runner, result.fraction()?)));
+        let mut fractions: Vec<_> = listed.filter(|_| self.rng.percent(90)).collect();
+        fractions.reverse();
+        MarketResult::Fractions(fractions)
+    }
+}
