@@ -35,6 +35,7 @@ use crate::domain::{
         filters::{EventFilter, MarketFilter},
         options::{MarketOptions, NonRunners},
     },
+    matches::{MatchCall, MatchView},
     money::{
         ledger::Checkpoint,
         payments::{PaymentKey, PaymentView},
@@ -427,6 +428,11 @@ pub enum Request {
         market: MarketId,
         rules: DelayRules,
     },
+    /// This and the next return [`Response::Match`].
+    GetMatch {
+        event: EventId,
+    },
+    Match(Box<MatchCall>),
 }
 
 impl Request {
@@ -519,6 +525,7 @@ pub enum Response {
     Payment(Box<PaymentView>),
     Payments(Paged<PaymentView, PaymentKey>),
     DelayRules(DelayRules),
+    Match(Box<MatchView>),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

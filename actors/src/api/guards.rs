@@ -66,6 +66,7 @@ impl Guards {
             | R::PriceHistory { .. }
             | R::Trades { .. }
             | R::GetDelayRules { .. }
+            | R::GetMatch { .. }
             | R::StartingPrices { .. } => Self::read(Roles::ALL),
 
             R::GetAccount { .. }
@@ -110,6 +111,8 @@ impl Guards {
             | R::Reconcile { .. }
             | R::SetDelayRules { .. }
             | R::RemoveRunner { .. } => Self::act(TRADER),
+            R::Match(call) if call.may_pay() => Self::payout(TRADER, Scope::Trade),
+            R::Match(_) => Self::act(TRADER),
             R::Settle { .. } | R::Resettle { .. } | R::Finalise { .. } => Self::payout(TRADER, Scope::Trade),
 
             // The response holds the new account's token.

@@ -5,6 +5,7 @@
 use super::{Request, guards::Guards};
 use crate::domain::{
     containers::paging::PAGE_MAX,
+    matches::MatchAction,
     ordering::batch::{Amendment, Amendments},
     types::{AccountId, EventId, MarketId, Reference},
 };
@@ -190,6 +191,15 @@ impl Request {
                 (Market(market), AnyAccount, Read, Idempotent, None, 1)
             }
             Self::SetDelayRules { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
+            Self::GetMatch { event } => (Event(event), AnyAccount, Read, Idempotent, None, 1),
+            Self::Match(ref call) => {
+                let (kind, retry) = match call.action {
+                    MatchAction::Suspend => (ReducesRisk, Overwrites),
+                    MatchAction::Open | MatchAction::TurnInPlay { .. } => (Write, Overwrites),
+                    _ => (Write, Idempotent),
+                };
+                (Event(call.event), Operator, kind, retry, call.reference(), 1)
+            }
             Self::GetProtection { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
             Self::Protect { account, .. } => (Account(account), Owner(account), Write, Overwrites, None, HEAVY_COST),
             Self::CashOut(ref call) => {
@@ -224,6 +234,7 @@ impl Request {
             | Self::ReplaceAll { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
             Self::Payment(request) => request.reference_mut(),
+            Self::Match(call) => call.reference_mut(),
             Self::PlaceBatch(batch) => Some(&mut batch.reference),
             Self::CashOut(call) => Some(&mut call.reference),
             Self::Amend(call) => call.reference.as_mut(),
@@ -262,6 +273,7 @@ impl Request {
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
             | Self::GetDelayRules { .. }
+            | Self::GetMatch { .. }
             | Self::SetDelayRules { .. }
             | Self::QuoteCashOut { .. }
             | Self::GetProtection { .. }

@@ -39,6 +39,7 @@ mod lifecycle;
 mod logins;
 mod lost_payments;
 mod markets;
+mod matches;
 mod order_details;
 mod orders;
 mod payment_postings;
@@ -48,6 +49,7 @@ mod prefetch;
 mod protection;
 mod recovery;
 mod refusals;
+mod scores;
 mod settle;
 mod snapshot;
 mod sportsbook;
@@ -99,6 +101,7 @@ use super::{
         options::{MarketOptions, NonRunners},
     },
     market::{Changes, Market},
+    matches::Match,
     money::{
         ledger::{self, Checkpoint, Posting, Totals},
         payments::Payments,
@@ -172,6 +175,7 @@ pub struct Cell {
     events: Buckets<EventId, Event>,
     results: Buckets<AccountId, Results>,
     locator: Arc<OrderLocator>,
+    matches: Buckets<EventId, Match>,
     logins: Logins,
     payments: Payments,
     admin: AdminState,
@@ -261,6 +265,7 @@ impl Cell {
             events: Buckets::default(),
             results: Buckets::default(),
             locator: Arc::default(),
+            matches: Buckets::default(),
             logins: Logins::default(),
             payments: Payments::default(),
             admin: AdminState::default(),
@@ -374,7 +379,8 @@ impl Cell {
             Command::SetDelayRules { market, rules } => self.set_delay_rules(ctx, market, rules),
             Command::PutEvent { event, reference } => self.put_event(ctx.stamp, event, &reference),
             Command::UpdateMarket { market, update, reference } => self.update_market(ctx, market, *update, &reference),
-            Command::Open { market } => self.require_no_proposal(market).and_then(|()| self.open(ctx, market)),
+            Command::Match { call, is_firm } => self.match_call(ctx, &call, is_firm),
+            Command::Open { market } => self.require_may_open(ctx.stamp, market).and_then(|()| self.open(ctx, market)),
             Command::Suspend { market } => self.suspend(ctx, market),
             Command::TurnInPlay { market, bet_delay_s } => {
                 self.require_no_proposal(market).and_then(|()| self.turn_in_play(ctx, market, bet_delay_s))

@@ -13,6 +13,7 @@ use super::{
         events::Event,
         options::{MarketOptions, NonRunners},
     },
+    matches::MatchCall,
     money::{
         ledger::{Checkpoint, Posting, Totals},
         payments::PaymentCommand,
@@ -413,6 +414,12 @@ pub enum Command {
     /// Takes the next step of a settlement, a review of tickets or filing before its deadline. Before format 12, this
     /// gives `WRONG_STATE`.
     Step,
+    /// Goes to the event's cell. Before format 12, this gives `WRONG_STATE`.
+    Match {
+        call: Box<MatchCall>,
+        /// The leader's setting for the delay of new markets.
+        is_firm: bool,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

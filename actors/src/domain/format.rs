@@ -139,5 +139,9 @@ pub const BALANCED_PLACEMENT: u16 = 12;
 #[doc(hidden)]
 pub const LINES: u16 = 12;
 
+/// A cell keeps [matches](super::matches), and takes calls on all markets of an event.
+#[doc(hidden)]
+pub const MATCHES: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

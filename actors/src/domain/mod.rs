@@ -9,6 +9,7 @@
 //! | [`sportsbook`] | Fixed-odds tickets |
 //! | [`money`] | Wallets, the ledger and payments |
 //! | [`listing`] | Events and the catalogue |
+//! | [`matches`] | Scores, and the markets that they settle |
 //! | [`reads`] | Read models |
 //! | [`oversight`] | Logins, staff, cases and player protection |
 //! | [`retries`] | Deduplication |
@@ -29,6 +30,8 @@ pub(crate) mod containers;
 pub mod format;
 pub(crate) mod listing;
 pub mod market;
+#[doc(hidden)]
+pub mod matches;
 pub(crate) mod money;
 pub(crate) mod ordering;
 pub(crate) mod oversight;

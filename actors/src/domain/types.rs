@@ -368,6 +368,14 @@ pub enum Refusal {
     CashOutPending,
     /// The market has had legs on standard each-way terms, and the result does not name every place.
     FinishingOrderRequired,
+    /// The score has decided the market, so it stays shut.
+    MarketDecided,
+    NoStartTime,
+    MatchBegun,
+    ScoreConflict,
+    NotAMatch,
+    OtherTeams,
+    EventTooLarge,
 }
 
 impl Refusal {
@@ -476,6 +484,19 @@ impl Refusal {
             Refusal::FinishingOrderRequired => {
                 "Each-way tickets depend on this market; give a finishing order that names every place, or says that no other runner finished."
             }
+            Refusal::MarketDecided => {
+                "The score has decided this market, so it stays shut; correct the score if it is wrong."
+            }
+            Refusal::NoStartTime => "The match has no start; postpone it to a time before you open it.",
+            Refusal::MatchBegun => {
+                "The match has begun, so only a market in play can open; turn it in-play, or move its start."
+            }
+            Refusal::ScoreConflict => {
+                "The score contradicts the match's: half-time cannot exceed a later score, and after full time only `half_time` and `full_time` can change."
+            }
+            Refusal::NotAMatch => "This event is not a match, so it has no score; settle its markets one by one.",
+            Refusal::OtherTeams => "This event is a match of other teams, or has home and away the other way round.",
+            Refusal::EventTooLarge => "A call on a whole event covers at most 1,000 markets; act on them one by one.",
             Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
             Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
             Refusal::NotOffered => "The sportsbook has no price for this runner at the moment.",

@@ -29,8 +29,9 @@ use crate::domain::{
     command::{Command, Effect, OrderKey, Verdict},
     format::FIRST,
     market::Market,
+    matches::MatchView,
     oversight::protection::ProtectionView,
-    types::{AccountId, MarketId, Refusal},
+    types::{AccountId, EventId, MarketId, Refusal},
 };
 
 /// The state machine that every Raft group of an exchange replicates.
@@ -91,6 +92,10 @@ impl CellReplica {
     /// The account's protection by this node's clock.
     pub fn protection(&self, account: AccountId) -> Result<ProtectionView, Refusal> {
         self.read(|cell| cell.protection(self.clock.now_ms(), account)).ok_or(Refusal::UnknownAccount)
+    }
+
+    pub fn match_view(&self, event: EventId) -> Result<MatchView, Refusal> {
+        self.read(|cell| cell.match_view(self.clock.now_ms(), event))
     }
 
     /// Whether the cell is new and not yet in its founding format. It serves no call until then.

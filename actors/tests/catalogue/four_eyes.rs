@@ -8,16 +8,21 @@ use stakehold_actors::domain::{
     command::{Command, Instruction, Verdict},
     format,
     login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    matches::MatchAction,
     payments::{Currency, Flow, NewPayment, PaymentCommand, PaymentId, Provider},
     protection::{HOUR_MS, ProtectionChange},
     sportsbook::{BookCommand, FeedOdds, HouseTerms, OddsSource, Offer},
     starting_price::SpTerms,
     types::{
-        AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderRequest, Refusal, RunnerId, Side,
+        AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderRequest, Refusal,
+        RunnerId, Side,
     },
 };
 
-use crate::catalogue::rig::{BACKER, LAYER, Rig, definition, refs};
+use crate::catalogue::{
+    products::matches::{call, fixture, score},
+    rig::{BACKER, LAYER, Rig, definition, refs},
+};
 
 const ANN: Actor = Actor::Staff(StaffId(1));
 const BOB: Actor = Actor::Staff(StaffId(2));
@@ -241,5 +246,34 @@ fn staff_cannot_rename_the_runners_of_a_large_market() {
         let update =
             MarketUpdate { runner_names: [(RunnerId(1), name.into())].into(), ..MarketUpdate::default() }.into();
         assert_eq!(rig.by(actor, Command::UpdateMarket { market, update, reference: rig.reference() }), verdict);
+    }
+}
+
+#[test]
+fn a_score_waits_for_all_its_markets_together_and_so_does_any_correction() {
+    let mut rig = office(format::NEWEST, 1_000);
+    rig.ok(fixture(Some(rig.now + 60_000), "Ash"));
+    rig.ok(call(MatchAction::Open));
+    rig.ok(call(MatchAction::TurnInPlay { bet_delay_s: None }));
+    let markets = |rig: &Rig| rig.cell().match_view(rig.now, EventId(1)).unwrap().markets;
+    for at in [0, 5, 6] {
+        rig.trade(markets(&rig)[at].market, 1, 200, 300);
+    }
+    assert_eq!(rig.waits(ANN, score(&rig, ["1-0", "", ""])), None);
+
+    // Half-time/full-time counts too. Only the market that the proposal decides stays shut.
+    let half_time = score(&rig, ["", "1-0", ""]);
+    let approval = rig.waits(ANN, half_time.clone()).unwrap();
+    rig.ok(call(MatchAction::Open));
+    let shut: Vec<_> = markets(&rig).into_iter().filter_map(|market| Some((market.name, market.shut?))).collect();
+    assert_eq!(shut, [("Half-time".into(), Refusal::ApprovalPending)]);
+    assert_eq!(rig.decide(BOB, approval, false), Ok(ActOutcome::Rejected));
+    assert_eq!(rig.by(ANN, half_time), Verdict::Refused(Refusal::ApprovalRejected));
+
+    for (scores, net) in [(["", "1-0", "2-0"], 900), (["", "0-1", "0-1"], -900)] {
+        let approval = rig.waits(ANN, score(&rig, scores)).unwrap();
+        assert_eq!(rig.decide(BOB, approval, true), Ok(ActOutcome::Done));
+        rig.drain();
+        assert_eq!(rig.cleared(BACKER).iter().map(|market| market.amounts.net.0).sum::<i64>(), net);
     }
 }

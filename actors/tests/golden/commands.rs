@@ -161,6 +161,7 @@ fn command_encoding_is_stable() {
                 reference: reference("market-1"),
             },
             "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
+            "match": Command::Match { .. } => Command::Match { call: crate::golden::matches::call(), is_firm: true },
             "step": Command::Step => Command::Step,
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>

@@ -9,6 +9,7 @@ mod lines;
 mod api;
 mod commands;
 mod enums;
+mod matches;
 mod messages;
 mod payments;
 mod records;

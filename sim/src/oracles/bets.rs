@@ -66,7 +66,7 @@ pub struct Field {
 pub struct Pitch {
     pub winners: usize,
     /// The runners of each line, in a market that has any.
-    lines: Vec<[RunnerId; 2]>,
+    pub lines: Vec<[RunnerId; 2]>,
     pub complete: bool,
     pub status: MarketStatus,
     pub sequence: u64,

@@ -223,6 +223,7 @@ impl<'a> Facts<'a> {
             | Command::CreateFirmMarket { .. }
             | Command::Marker { .. }
             | Command::PutEvent { .. }
+            | Command::Match { .. }
             | Command::TrimJournal { .. }
             | Command::Step
             | Command::OpenLog { .. }

@@ -16,6 +16,7 @@ use crate::domain::{
     format,
     listing::catalogue::MarketUpdate,
     market::Market,
+    matches::MatchCall,
     ordering::deadlines::Deadline,
     oversight::{
         admin::{
@@ -94,6 +95,7 @@ impl Cell {
             Command::UpdateMarket { market, update, .. } if is_staff && renames(self.market(*market)?, update) => {
                 self.at_stake_in(*market)
             }
+            Command::Match { call, .. } => self.scrutiny_of_match(call),
             Command::Sportsbook(command) if is_staff => self.scrutiny_of_book(command),
             Command::SetDiscount { account, discount_bp, .. } if is_staff => {
                 (*discount_bp > self.wallets.get(*account)?.discount_bp).then_some(Scrutiny::Always(Role::Payments))
@@ -153,10 +155,24 @@ impl Cell {
     }
 
     fn at_stake_in(&self, id: MarketId) -> Option<Scrutiny> {
+        self.amount_at_stake(id).map(|amount| Scrutiny::Market(id, amount))
+    }
+
+    fn amount_at_stake(&self, id: MarketId) -> Option<Minor> {
         let market = self.market(id)?;
         let bets =
             if self.format >= format::OVERSIGHT_SAFEGUARDS { market.at_stake() } else { market.summary().matched };
-        Some(Scrutiny::Market(id, bets + self.ticket_risk_peak(id)))
+        Some(bets + self.ticket_risk_peak(id))
+    }
+
+    /// The markets that one call settles count together, under the first of them.
+    fn scrutiny_of_match(&self, call: &MatchCall) -> Option<Scrutiny> {
+        let ruling = self.ruling(call).ok()?;
+        if ruling.is_correction {
+            return Some(Scrutiny::Always(Role::Trader));
+        }
+        let markets: Vec<MarketId> = ruling.results.iter().map(|(id, _)| *id).chain(ruling.affected).collect();
+        Some(Scrutiny::Market(*markets.first()?, markets.iter().filter_map(|id| self.amount_at_stake(*id)).sum()))
     }
 
     /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
@@ -230,13 +246,19 @@ impl Cell {
             // A market that is inactive or closed refuses, and takes no bets anyway.
             let _ = self.suspend(ctx, market);
         }
+        if let Command::Match { call, .. } = &approval.command {
+            self.suspend_all(ctx, call.event);
+        }
         self.store_approval(ctx.stamp, approval, String::new());
         Ok(Verdict::ApprovalRequired(id))
     }
 
     /// Keeps a market from reopening or becoming final while its result, correction or non-runner waits.
     pub(super) fn require_no_proposal(&self, market: MarketId) -> Result<(), Refusal> {
-        let waits = self.admin.approvals.pending().any(|approval| approval.decided_market() == Some(market));
+        let waits =
+            self.admin.approvals.pending().any(|approval| {
+                approval.decided_market() == Some(market) || self.would_decide(&approval.command, market)
+            });
         if waits { Err(Refusal::ApprovalPending) } else { Ok(()) }
     }
 
@@ -322,6 +344,7 @@ impl Cell {
             Command::Settle { market, result, .. } => content(&Call::Settle(*market, result)),
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
+            Command::Match { call, .. } => content(&Call::Match(call)),
             Command::SetDiscount { discount_bp, .. } => content(&accounts::Call::Discount(*discount_bp)),
             command => match new_payment(command) {
                 Some(call) if instant_withdrawal(command).is_some() => withdrawal_content(call.amount),

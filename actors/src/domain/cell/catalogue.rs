@@ -107,12 +107,16 @@ impl Cell {
             if event.validate().is_err() || cell.head.cells.cell_of(kind::EVENT, event.event.0) != cell.head.id {
                 return Err(Refusal::InvalidDefinition);
             }
-            cell.head.events.entry(event.event).or_default();
-            if cell.events.insert(event.event, Event::clone(&event)).as_ref() != Some(&event) {
-                cell.record(now, &Record::Event(event));
-            }
+            cell.store_event(now, event);
             Ok(Stored::Done)
         })
+    }
+
+    pub(super) fn store_event(&mut self, now: Stamp, event: Box<Event>) {
+        self.head.events.entry(event.event).or_default();
+        if self.events.insert(event.event, Event::clone(&event)).as_ref() != Some(&event) {
+            self.record(now, &Record::Event(event));
+        }
     }
 
     pub(super) fn update_market(
@@ -124,23 +128,32 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.require_catalogue()?;
         self.operator_call(reference, content(&Call::Update(id, &update)), |cell| {
-            update.validate().map_err(|_| Refusal::InvalidDefinition)?;
-            let old_start = cell.market(id).and_then(|market| market.definition().start);
-            let new_start = update.start.unwrap_or(old_start);
-            cell.transition(ctx, id, |market, changes| market.update(update, changes))?;
-            if let Some(start) = old_start {
-                cell.head.deadlines.clear(start, Deadline::Start(id));
-            }
-            if new_start.is_none_or(|start| start > ctx.stamp) {
-                cell.set_missed_start(id, false);
-            }
-            if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {
-                cell.head.deadlines.set(start, Deadline::Start(id));
-            } else if new_start.is_some() && old_start.is_some_and(|start| start > ctx.stamp) {
-                // The event has begun early. Dropping the deadline would leave the market open throughout.
-                cell.start(ctx, id);
-            }
-            Ok(Stored::Done)
+            cell.apply_update(ctx, id, update).map(|()| Stored::Done)
         })
+    }
+
+    pub(super) fn apply_update(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: MarketId,
+        update: MarketUpdate,
+    ) -> Result<(), Refusal> {
+        update.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        let old_start = self.market(id).and_then(|market| market.definition().start);
+        let new_start = update.start.unwrap_or(old_start);
+        self.transition(ctx, id, |market, changes| market.update(update, changes))?;
+        if let Some(start) = old_start {
+            self.head.deadlines.clear(start, Deadline::Start(id));
+        }
+        if new_start.is_none_or(|start| start > ctx.stamp) {
+            self.set_missed_start(id, false);
+        }
+        if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {
+            self.head.deadlines.set(start, Deadline::Start(id));
+        } else if new_start.is_some() && old_start.is_some_and(|start| start > ctx.stamp) {
+            // The event has begun early. Dropping the deadline would leave the market open throughout.
+            self.start(ctx, id);
+        }
+        Ok(())
     }
 }

@@ -21,6 +21,7 @@ use crate::domain::{
         options::{MarketOptions, NonRunners},
     },
     market::{Changes, Market},
+    matches::MatchCall,
     ordering::{deadlines::Deadline, interruptions::Interruption},
     retries::{
         content::content,
@@ -39,6 +40,7 @@ pub(super) enum Call<'a> {
     CreateWith(&'a MarketDefinition, &'a MarketOptions),
     PutEvent(&'a Event),
     Update(MarketId, &'a MarketUpdate),
+    Match(&'a MatchCall),
 }
 
 impl Cell {
@@ -61,46 +63,57 @@ impl Cell {
             options.non_runners.unwrap_or(default_non_runners)
         };
         self.operator_call(reference, content, |cell| {
-            if non_runners != NonRunners::Uncovered && cell.format < format::MARKET_OPTIONS {
-                return Err(Refusal::InvalidDefinition);
-            }
-            if cell.head.cells.cell_of(kind::EVENT, definition.event.0) != cell.head.id {
-                return Err(Refusal::InvalidDefinition);
-            }
-            if *options.catalogue != Catalogue::default()
-                && (!cell.has_catalogue() || options.validate(&definition).is_err())
-            {
-                return Err(Refusal::InvalidDefinition);
-            }
-            let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
-            let (event, start) = (definition.event, definition.start);
-            let mut market = Market::in_format(cell.format, id, definition)?;
-            if cell.format >= format::MARKET_SAFEGUARDS {
-                market.supplement_new(is_firm);
-            }
-            market.set_non_runners(non_runners);
-            if cell.has_catalogue() {
-                market.extend_new(Catalogue::clone(&options.catalogue));
-            }
-            cell.head.markets += 1;
-            let (funding, verdicts, self_cancelled) = Default::default();
-            let slot = MarketSlot {
-                market: Arc::new(market),
-                funding,
-                verdicts,
-                self_cancelled,
-                archive: ArchiveState::None,
-                details: DetailTree::None,
-                filing: FilingState::None,
-            };
-            assert!(cell.markets.push(slot), "market {id} is the next");
-            cell.head.events.entry(event).or_default().push(id);
-            if let Some(start) = start.filter(|start| *start > ctx.stamp) {
-                cell.head.deadlines.set(start, Deadline::Start(id));
-            }
-            cell.record_market(ctx.stamp, id);
-            Ok(Stored::MarketCreated(id))
+            cell.add_market(ctx, definition, options, non_runners, is_firm).map(Stored::MarketCreated)
         })
+    }
+
+    pub(super) fn add_market(
+        &mut self,
+        ctx: &ApplyContext<'_>,
+        definition: MarketDefinition,
+        options: &MarketOptions,
+        non_runners: NonRunners,
+        is_firm: bool,
+    ) -> Result<MarketId, Refusal> {
+        if non_runners != NonRunners::Uncovered && self.format < format::MARKET_OPTIONS {
+            return Err(Refusal::InvalidDefinition);
+        }
+        if self.head.cells.cell_of(kind::EVENT, definition.event.0) != self.head.id {
+            return Err(Refusal::InvalidDefinition);
+        }
+        if *options.catalogue != Catalogue::default()
+            && (!self.has_catalogue() || options.validate(&definition).is_err())
+        {
+            return Err(Refusal::InvalidDefinition);
+        }
+        let id = MarketId::new(self.head.id.0, self.head.markets + 1);
+        let (event, start) = (definition.event, definition.start);
+        let mut market = Market::in_format(self.format, id, definition)?;
+        if self.format >= format::MARKET_SAFEGUARDS {
+            market.supplement_new(is_firm);
+        }
+        market.set_non_runners(non_runners);
+        if self.has_catalogue() {
+            market.extend_new(Catalogue::clone(&options.catalogue));
+        }
+        self.head.markets += 1;
+        let (funding, verdicts, self_cancelled) = Default::default();
+        let slot = MarketSlot {
+            market: Arc::new(market),
+            funding,
+            verdicts,
+            self_cancelled,
+            archive: ArchiveState::None,
+            details: DetailTree::None,
+            filing: FilingState::None,
+        };
+        assert!(self.markets.push(slot), "market {id} is the next");
+        self.head.events.entry(event).or_default().push(id);
+        if let Some(start) = start.filter(|start| *start > ctx.stamp) {
+            self.head.deadlines.set(start, Deadline::Start(id));
+        }
+        self.record_market(ctx.stamp, id);
+        Ok(id)
     }
 
     pub(super) fn open(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId) -> Result<Verdict, Refusal> {

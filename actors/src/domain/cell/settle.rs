@@ -10,6 +10,7 @@ use super::{
 use crate::domain::{
     command::{CollectKind, CreditKind, Effect, Verdict},
     format,
+    market::{Changes, Market},
     ordering::deadlines::Deadline,
     retries::{content::content, references::Stored},
     types::{MarketId, MarketResult, Reference, Refusal},
@@ -28,8 +29,7 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Settle(market, &result)), |cell| {
             cell.check_finishing_order(market, &result)?;
-            cell.transition(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
-            cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
+            cell.begin_payout(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
             Ok(Stored::Done)
         })
     }
@@ -43,10 +43,21 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Resettle(market, &result)), |cell| {
             cell.check_finishing_order(market, &result)?;
-            cell.transition(ctx, market, |market, changes| market.resettle(result, changes))?;
-            cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
+            cell.begin_payout(ctx, market, |market, changes| market.resettle(result, changes))?;
             Ok(Stored::Done)
         })
+    }
+
+    /// Gives the market a result, and schedules the first step.
+    pub(super) fn begin_payout(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: MarketId,
+        act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        self.transition(ctx, id, act)?;
+        self.head.deadlines.set(ctx.stamp, Deadline::Settlement(id));
+        Ok(())
     }
 
     /// The earliest time for the next step of a long job. A deadline at the current stamp would fire before each of an

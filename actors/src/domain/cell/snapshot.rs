@@ -69,6 +69,7 @@ const HAS_PROTECTION: u8 = 8;
 const HAS_CASES: u8 = 16;
 const HAS_SPORTSBOOK: u8 = 32;
 const HAS_PAYMENTS: u8 = 64;
+const HAS_MATCHES: u8 = 128;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -136,11 +137,13 @@ impl Cell {
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
         let payments = (!self.payments.is_empty()).then(|| self.payments.chunks(self.format));
         let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks(self.format));
+        let matches = (self.matches.count() > 0).then(|| self.matches.chunks());
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
             | payments.as_ref().map_or(0, |_| HAS_PAYMENTS)
             | log.as_ref().map_or(0, |_| HAS_LOG)
             | protections.as_ref().map_or(0, |_| HAS_PROTECTION)
+            | matches.as_ref().map_or(0, |_| HAS_MATCHES)
             | cases.map_or(0, |_| HAS_CASES)
             | sportsbook.as_ref().map_or(0, |_| HAS_SPORTSBOOK);
         iter::once(vec![flags])
@@ -151,6 +154,7 @@ impl Cell {
             .chain(cases.into_iter().map(bytes))
             .chain(sportsbook.into_iter().flatten())
             .chain(payments.into_iter().flatten())
+            .chain(matches.into_iter().flatten())
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -273,6 +277,8 @@ impl Cell {
         sportsbook.count_stakes(&mut wallets);
         let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest, format) } else { Ok(Payments::default()) };
         let payments = payments.map_err(|e| format!("the snapshot's payments are unreadable: {e}"))?;
+        let matches = if flags & HAS_MATCHES > 0 { Buckets::read(rest) } else { Ok(Buckets::default()) };
+        let matches = matches.map_err(|e| format!("the snapshot's matches are unreadable: {e}"))?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -299,6 +305,7 @@ impl Cell {
             cases,
             sportsbook,
             locator,
+            matches,
             expiries,
             cross,
             verdicts,

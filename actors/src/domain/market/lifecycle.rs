@@ -82,6 +82,25 @@ impl Market {
         Ok(())
     }
 
+    /// Suspends an inactive market, so that it can take a result.
+    pub(crate) fn skip_opening(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        if self.status != MarketStatus::Inactive {
+            return Err(Refusal::WrongState);
+        }
+        self.enter_status(MarketStatus::Suspended, out);
+        Ok(())
+    }
+
+    /// Cancels the unmatched orders that do not persist.
+    pub(crate) fn cancel_lapsing(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        self.allows_changes()?;
+        self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Cancelled));
+        self.finish(out, false);
+        Ok(())
+    }
+
     /// Moves the feed sequence and the version `margin` beyond those of this market and of its `later` state.
     pub(crate) fn skip_sequences(&mut self, later: Option<&Market>, margin: u64) {
         self.sequence = later.map_or(0, |later| later.sequence).max(self.sequence) + margin;

@@ -47,9 +47,9 @@ impl Handicap {
 impl fmt::Display for Handicap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let sign = match self.0 {
-            ..0 => "-",
+            ..=-1 => "-",
             1.. if f.sign_plus() => "+",
-            _ => "",
+            0.. => "",
         };
         let quarters = usize::from(self.0.unsigned_abs());
         write!(f, "{sign}{}{}", quarters / 4, ["", ".25", ".5", ".75"][quarters % 4])

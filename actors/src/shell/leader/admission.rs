@@ -91,6 +91,7 @@ impl Priority {
             | Command::CreateMarketWith { .. }
             | Command::CreateFirmMarket { .. }
             | Command::SetDelayRules { .. }
+            | Command::Match { .. }
             | Command::PutEvent { .. }
             | Command::UpdateMarket { .. }
             | Command::Open { .. }

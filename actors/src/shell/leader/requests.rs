@@ -21,7 +21,7 @@ use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
-        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS},
+        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS, MATCHES},
         listing::options::MarketOptions,
         ordering::{batch::Batch, delay::DelayRules},
         types::{AccountId, EventId, MarketId, MarketResult, Refusal},
@@ -162,6 +162,8 @@ enum Target {
     Protection(AccountId),
     /// The market's actor, and the response shows these rules.
     Rules(MarketId, DelayRules),
+    /// The response shows the event's markets and score.
+    Match(EventId),
 }
 
 async fn serve_command(
@@ -172,7 +174,7 @@ async fn serve_command(
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
     use Request as R;
-    use Target::{Account, Event, Market, Protection, Reconciled, Rules, Wallet};
+    use Target::{Account, Event, Market, Match, Protection, Reconciled, Rules, Wallet};
     if let R::Settle { result, .. } | R::Resettle { result, .. } = &request {
         match result {
             MarketResult::FinishingOrder(_) => {
@@ -212,6 +214,10 @@ async fn serve_command(
             formats::require(&leader.replica, CATALOGUE, "Updating a market").await?;
             (Market(market), Command::UpdateMarket { market, update, reference })
         }
+        R::Match(call) => {
+            formats::require(&leader.replica, MATCHES, "A call on a whole event").await?;
+            (Match(call.event), Command::Match { call, is_firm: leader.limits.default_firm_delay })
+        }
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
         R::TurnInPlay { market, bet_delay_s } => (Reconciled(market), Command::TurnInPlay { market, bet_delay_s }),
@@ -249,6 +255,7 @@ async fn serve_command(
         | R::AwaitCredits { .. }
         | R::StartingPrices { .. }
         | R::GetDelayRules { .. }
+        | R::GetMatch { .. }
         | R::GetProtection { .. }
         | R::PlaceWith { .. }
         | R::ReplaceWith { .. }
@@ -296,6 +303,10 @@ async fn serve_command(
         Protection(account) => {
             verdicts::plain(leader.wallet_command(account, command).await?)?;
             Ok(Response::Protection(replica.protection(account)?))
+        }
+        Match(event) => {
+            verdicts::plain(leader.market_command(NEW_MARKET, command).await?)?;
+            Ok(Response::Match(Box::new(replica.match_view(event)?)))
         }
         Rules(market, rules) => {
             verdicts::plain(leader.market_command(market, command).await?).map(|_| Response::DelayRules(rules))

@@ -74,6 +74,7 @@ impl Queries {
 
     async fn read_with_archive(&self, replica: &CellReplica, request: &Request) -> Result<Response, Failure> {
         match *request {
+            Request::GetMatch { event } => Ok(Response::Match(Box::new(replica.match_view(event)?))),
             Request::Statement { account, before, limit } => {
                 let limit = limit as usize;
                 let page = replica.read(|cell| cell.page(account, before, limit));

@@ -14,8 +14,9 @@ use crate::{
     domain::{
         cell::Cell,
         command::{Command, Verdict},
+        matches::{MatchAction, Scoreboard},
         oversight::admin::{ActOutcome, ApprovalId},
-        types::{AccountId, MarketId, MarketResult, Minor, Reference, RunnerId},
+        types::{AccountId, EventId, MarketId, MarketResult, Minor, Reference, RunnerId},
     },
     shell::replica::ExchangeMachine,
 };
@@ -32,11 +33,35 @@ pub struct LaterAct {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
-    Deposit { account: AccountId, amount: Minor },
-    Withdrawal { account: AccountId, amount: Minor },
-    Settlement { market: MarketId, result: MarketResult },
-    Correction { market: MarketId, result: MarketResult },
-    NonRunner { market: MarketId, runner: RunnerId, factor: u32 },
+    Deposit {
+        account: AccountId,
+        amount: Minor,
+    },
+    Withdrawal {
+        account: AccountId,
+        amount: Minor,
+    },
+    Settlement {
+        market: MarketId,
+        result: MarketResult,
+    },
+    Correction {
+        market: MarketId,
+        result: MarketResult,
+    },
+    NonRunner {
+        market: MarketId,
+        runner: RunnerId,
+        factor: u32,
+    },
+    /// A score that is final for its period.
+    Score {
+        event: EventId,
+        report: Scoreboard,
+    },
+    EventVoid {
+        event: EventId,
+    },
 }
 
 /// Collects each act once, without refusals and retries.
@@ -79,6 +104,11 @@ impl LaterActs {
             Command::RemoveRunner { market, runner, factor, reference } => {
                 (None, reference, Act::NonRunner { market, runner, factor })
             }
+            Command::Match { call, .. } if call.may_pay() => match (call.event, call.action) {
+                (event, MatchAction::Score { report, reference }) => (None, reference, Act::Score { event, report }),
+                (event, MatchAction::Void { reference }) => (None, reference, Act::EventVoid { event }),
+                _ => return,
+            },
             _ => return,
         };
         let key = (cell, owner, reference.clone());
@@ -96,9 +126,11 @@ impl LaterActs {
         let is_known = |cell: &Cell, LaterAct { reference, act, .. }: &LaterAct| match *act {
             Act::Deposit { account, amount } => cell.has_deposited(account, amount, reference),
             Act::Withdrawal { account, amount } => cell.has_withdrawn(account, amount, reference),
-            Act::Settlement { .. } | Act::Correction { .. } | Act::NonRunner { .. } => {
-                cell.has_operator_call(reference)
-            }
+            Act::Settlement { .. }
+            | Act::Correction { .. }
+            | Act::NonRunner { .. }
+            | Act::Score { .. }
+            | Act::EventVoid { .. } => cell.has_operator_call(reference),
         };
         let is_missing = |cell, act: &LaterAct| cut.get(cell).is_none_or(|cell| !is_known(cell.machine().cell(), act));
         let mut acts: Vec<_> =

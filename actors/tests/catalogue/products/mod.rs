@@ -5,6 +5,7 @@ mod cash_out;
 mod cross;
 mod firm_delay;
 mod lines;
+pub(crate) mod matches;
 mod model;
 mod random;
 mod starting_price;

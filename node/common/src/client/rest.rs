@@ -2,6 +2,7 @@
 //! request through both.
 
 mod decode;
+mod matches;
 mod payments;
 mod sportsbook;
 mod url;
@@ -269,6 +270,8 @@ pub fn outgoing(request: Request) -> Outgoing {
         // It has no route of its own; this one waits for all of the account's markets.
         R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
         R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
+        R::GetMatch { event } => get(format!("/v1/matches/{event}"), matches::view),
+        R::Match(call) => matches::outgoing(*call),
         R::GetDelayRules { market } => get(format!("/v1/markets/{market}/delay-rules"), decode::delay_rules),
         R::SetDelayRules { market, rules } => send(
             Method::PUT,

@@ -6,6 +6,7 @@ use stakehold_actors::{
     domain::{
         catalogue::MarketUpdate,
         cell::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
+        matches::MatchAction,
         types::{AccountId, MarketDefinition},
     },
 };
@@ -49,6 +50,11 @@ pub fn check(request: &Request) -> Result<(), String> {
         }
         Request::PutEvent { event, .. } => time("open_date", event.open_date),
         Request::UpdateMarket { update, .. } => market_update(update),
+        Request::Match(call) => match &call.action {
+            MatchAction::Create(fixture) => time("start", fixture.event.open_date),
+            MatchAction::Schedule { start, .. } => time("start", *start),
+            _ => Ok(()),
+        },
         Request::GetAccount { .. }
         | Request::ListAccounts { .. }
         | Request::Deposit { .. }
@@ -95,6 +101,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::Reconcile { .. }
         | Request::StartingPrices { .. }
         | Request::GetDelayRules { .. }
+        | Request::GetMatch { .. }
         | Request::SetDelayRules { .. }
         | Request::GetProtection { .. }
         | Request::Protect { .. }

@@ -89,6 +89,13 @@ impl Problem {
             | Refusal::FillOrKillNotAllowed
             | Refusal::CashOutPending
             | Refusal::FinishingOrderRequired
+            | Refusal::MarketDecided
+            | Refusal::NoStartTime
+            | Refusal::MatchBegun
+            | Refusal::ScoreConflict
+            | Refusal::NotAMatch
+            | Refusal::OtherTeams
+            | Refusal::EventTooLarge
             | Refusal::StartingPriceNotAvailable
             | Refusal::StartingPriceBinding
             | Refusal::Reconciling

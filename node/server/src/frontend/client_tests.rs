@@ -14,6 +14,7 @@ use stakehold_actors::{
         catalogue::MarketUpdate,
         filters::{EventFilter, MarketFilter, TimeRange},
         market_data::{HistoryQuery, TradesQuery},
+        matches::{MatchAction, MatchCall},
         options::MarketOptions,
         payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
@@ -215,6 +216,13 @@ fn batch_requests() -> Vec<Request> {
         Request::Reconcile { market },
         Request::StartingPrices { market },
         Request::GetDelayRules { market },
+        Request::GetMatch { event: EventId(1) },
+        on_event(MatchAction::Open),
+        on_event(MatchAction::Suspend),
+        on_event(MatchAction::TurnInPlay { bet_delay_s: Some(3) }),
+        on_event(MatchAction::Schedule { start: Some(1_900_000_000_000), reference: r() }),
+        on_event(MatchAction::Score { report: samples::match_view().board, reference: r() }),
+        on_event(MatchAction::Void { reference: r() }),
         Request::SetDelayRules { market, rules: Default::default() },
         Request::CashOut(Box::new(CashOut {
             account,
@@ -513,4 +521,8 @@ async fn unreachable_and_incomplete_targets_are_reported() {
     assert!(matches!(Client::quic(&nowhere), Err(ClientError::Setup(_))));
     let https = Target { http: "https://127.0.0.1:1".into(), ..nowhere };
     assert!(matches!(Client::http(&https), Err(ClientError::Setup(text)) if text.contains("STAKEHOLD_CA")));
+}
+
+fn on_event(action: MatchAction) -> Request {
+    Request::Match(Box::new(MatchCall { event: EventId(1), action }))
 }

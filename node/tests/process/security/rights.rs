@@ -27,7 +27,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator staff owner stranger read",
         "book feed market markets traded prices trades starting_prices catalogue_events catalogue_event events stream
-         issue_stream_ticket odds all_odds delay_rules",
+         issue_stream_ticket odds all_odds delay_rules match",
     ),
     (
         "operator owner trade",
@@ -59,7 +59,8 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator trader",
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
-         remove_runner set_delay_rules add_calendar_entry remove_calendar_entry",
+         remove_runner set_delay_rules add_calendar_entry remove_calendar_entry put_match score open_event suspend_event
+         event_in_play postpone_event void_event",
     ),
     ("operator payments support risk auditor", "accounts payments"),
     ("operator payments risk auditor", "audit payment_reconciliation"),
@@ -135,6 +136,8 @@ fn body(route: &str) -> Value {
         "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),
         "set_sportsbook" => json!({"bankroll": 0, "min_stake": 100, "max_return": 1_000}),
+        "put_match" => json!({"home": "A", "away": "B", "markets": [{"rule": "OVER_UNDER", "lines": [2.5]}]}),
+        "score" => json!({"live": {"home": 1, "away": 0}}),
         "set_delay_rules" => json!({"firm": true, "fill_or_kill": true}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 0}),

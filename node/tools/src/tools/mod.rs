@@ -6,6 +6,7 @@
 //! - [`backup`]: copies a cluster to a directory or to S3.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
+//! - [`fixtures`]: creates and settles matches from a fixture list.
 //! - [`report`]: writes the reports for a regulator.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
 //! - [`watch`]: detects fraud in the event stream.
@@ -27,6 +28,8 @@ pub mod bots;
 #[doc(hidden)]
 pub mod demo;
 pub mod fake_provider;
+#[doc(hidden)]
+pub mod fixtures;
 pub mod harness;
 pub mod kafka;
 pub mod log;

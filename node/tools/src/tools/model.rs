@@ -10,6 +10,7 @@ use futures::{FutureExt as _, StreamExt as _, channel::mpsc, future::BoxFuture};
 use stakehold_actors::{
     api::*,
     domain::{
+        format,
         market::{Changes, Market, PlaceError},
         types::*,
     },
@@ -216,7 +217,7 @@ impl Inner {
                     return self.call(Request::GetMarket { market });
                 }
                 let id = MarketId::new(0, self.markets.len() as u64);
-                let market = Market::in_format(stakehold_actors::domain::format::NEWEST, id, *definition)?;
+                let market = Market::in_format(format::NEWEST, id, *definition)?;
                 let view = market.view();
                 self.created.insert(reference, id);
                 self.markets.insert(id, Served { published: market.sequence(), market, feeds: Vec::new() });

@@ -157,6 +157,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Payment(command) => Some(cells.cell_of(kind::ACCOUNT, command.account().0)),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
+        Command::Match { call, .. } => Some(cells.cell_of(kind::EVENT, call.event.0)),
         Command::Sportsbook(command) => sportsbook::cell_of(cells, command),
         Command::Marker { .. }
         | Command::Raise { .. }
@@ -224,6 +225,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         Request::Amend(call) => Command::Amend(call),
         Request::Reconcile { market } => Command::Reconcile { market },
         Request::SetDelayRules { market, rules } => Command::SetDelayRules { market, rules },
+        Request::Match(call) => Command::Match { call, is_firm: false },
         Request::Protect { account, change } => Command::Protect { account, change },
         Request::RenewHeartbeat { account, timeout_ms, nonce } => {
             Command::RenewHeartbeat { account, timeout_ms, nonce }
@@ -261,6 +263,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::AwaitCredits { .. }
         | Request::StartingPrices { .. }
         | Request::GetDelayRules { .. }
+        | Request::GetMatch { .. }
         | Request::GetProtection { .. }
         | Request::Status
         | Request::Audit

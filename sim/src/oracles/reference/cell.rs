@@ -374,6 +374,7 @@ impl Cell {
             | Command::OpenCase { .. } => {
                 unreachable!("logins, administration, protection and cases have their own models at the core level")
             }
+            Command::Match { .. } => unreachable!("no workload has matches"),
             Command::Raise { format } => {
                 self.raise(*format);
                 Ok(Verdict::Done)

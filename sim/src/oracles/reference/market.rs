@@ -19,8 +19,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::lines;
-use super::{auction::Auctions, delay::Waiting, rules::cost};
+use super::{auction::Auctions, delay::Waiting, lines, rules::cost};
 use crate::table::Table;
 
 /// Up to so many runners every set of winners is looked at; with more, the worst are picked.

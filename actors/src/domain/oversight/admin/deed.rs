@@ -6,6 +6,7 @@ use super::{AdminCommand, Policy, StaffId};
 use crate::domain::{
     command::Command,
     format,
+    matches::{MatchAction, MatchCall},
     money::{
         decimals::Decimals,
         payments::{Flow, Handling, PaymentCommand, StaffStep},
@@ -89,6 +90,7 @@ impl Deed {
                 on("resettle", market).under(reference).with(describe(result))
             }
             Command::Finalise { market } => on("finalise", market),
+            Command::Match { call, .. } => Self::of_match(call),
             Command::Admin(command) => Self::of_admin(command, money),
             Command::Payment(command) => Self::of_payment(command)?,
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
@@ -112,6 +114,23 @@ impl Deed {
             | Command::OpenCase { .. }
             | Command::Decide(_) => return None,
         })
+    }
+
+    fn of_match(call: &MatchCall) -> Self {
+        let (action, detail) = match &call.action {
+            MatchAction::Create(_) => ("put_match", String::new()),
+            MatchAction::Open => ("open_event", String::new()),
+            MatchAction::Suspend => ("suspend_event", String::new()),
+            MatchAction::TurnInPlay { bet_delay_s } => {
+                ("event_in_play", bet_delay_s.map(|seconds| format!(": bet delay {seconds} s")).unwrap_or_default())
+            }
+            MatchAction::Schedule { start, .. } => {
+                ("postpone_event", start.map(|start| format!(": start {start}")).unwrap_or_default())
+            }
+            MatchAction::Score { report, .. } => ("score", format!(": {report}")),
+            MatchAction::Void { .. } => ("void_event", String::new()),
+        };
+        Self { reference: call.reference().cloned(), ..Self::new(action) }.with(format!("event {}{detail}", call.event))
     }
 
     fn of_admin(command: &AdminCommand, money: fn(&Minor) -> String) -> Self {

@@ -5,7 +5,6 @@ use stakehold_actors::domain::{
     lines::{Handicap, LineKind, Score},
     types::{RunnerDefinition, RunnerId},
 };
-use utoipa::ToSchema;
 
 use super::{mirror, new_market::number_runners};
 

@@ -67,6 +67,8 @@ pub mod market_data;
 mod market_list;
 pub mod markets;
 #[doc(hidden)]
+pub mod matches;
+#[doc(hidden)]
 pub mod members;
 pub mod named;
 mod new_market;
@@ -255,6 +257,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Batch(Err(refused)) => bytes(&Problem::from(refused).body_at(refused.index, "")),
         R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
+        R::Match(view) => bytes(&matches::Match::from(*view)),
         R::DelayRules(rules) => bytes(&markets::MarketDelayRules::from(rules)),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
         R::Protection(view) => bytes(&protection::Protection::from(view)),

@@ -109,6 +109,12 @@ words!(
      smaller, and the operator bears such debts. `NONE`: no runner can be removed."
 );
 words!(BettingType, "ODDS", "What a price means: decimal odds, also in a handicap market.");
+words!(
+    ScoreRule,
+    "MATCH_ODDS" "DRAW_NO_BET" "OVER_UNDER" "BOTH_TEAMS_TO_SCORE" "CORRECT_SCORE" "HALF_TIME" "HALF_TIME_FULL_TIME"
+    "HANDICAP" "GOAL_LINE",
+    "How a match's score decides a market."
+);
 words!(LadderType, "CLASSIC", "The prices that orders may have.");
 words!(
     LapseReason,

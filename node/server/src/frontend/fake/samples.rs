@@ -10,13 +10,14 @@ use stakehold_actors::{
         market_data::{
             Candle, DepthView, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
         },
+        matches::{MatchMarket, MatchView, RuleKind, Scoreboard},
         options::NonRunners,
         order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
         paging::Paged,
         payments::{Currency, Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView, Provider},
         protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
         starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
-        types::{AccountId, EventId, Minor, Reference, RunnerId, Side},
+        types::{AccountId, EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
     },
 };
 
@@ -212,4 +213,20 @@ pub fn payments(request: &PaymentRequest) -> Response {
         PaymentRequest::List(_) => Response::Payments(Paged { next: Some(payment.key()), items: vec![payment] }),
         _ => Response::Payment(Box::new(payment)),
     }
+}
+
+pub fn match_view() -> MatchView {
+    let market = MatchMarket {
+        market: MarketId::new(1, 0),
+        name: "Half-time".into(),
+        market_type: "HALF_TIME".into(),
+        rule: Some(RuleKind::HalfTime),
+        status: MarketStatus::Suspended,
+        in_play: true,
+        shut: Some(Refusal::MarketDecided),
+        disagrees: false,
+    };
+    let board = Scoreboard { live: "2-1".parse().ok(), half_time: "1-0".parse().ok(), full_time: None };
+    let (name, home, away) = ("A v B".into(), Some("A".into()), Some("B".into()));
+    MatchView { event: EventId(1), name, home, away, start: Some(AT), board, markets: vec![market] }
 }

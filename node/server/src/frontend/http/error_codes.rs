@@ -60,6 +60,9 @@ const EXECUTION: &[Refusal] = &[
     LossLimit,
     Excluded,
 ];
+const EVENT: &[Refusal] = &[UnknownEvent, EventTooLarge];
+const OPENING: &[Refusal] =
+    &[MarketClosed, Reconciling, WrongState, ApprovalPending, MarketDecided, NoStartTime, MatchBegun];
 const NEW_ORDER: &[Refusal] =
     &[FillOrKillNotAllowed, InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
 const HEDGING: &[Refusal] = &[
@@ -137,7 +140,15 @@ const ROWS: &[Row] = &[
     ("market", &[MARKET], &[]),
     ("markets", &[], &[]),
     ("create_market", &[&[InvalidDefinition, ReferenceReused]], &[]),
-    ("open", &[MARKET, &[MarketClosed, Reconciling, WrongState, ApprovalPending]], &[]),
+    ("open", &[MARKET, OPENING], &[]),
+    ("match", &[EVENT], &[]),
+    ("put_match", &[&[InvalidDefinition, OtherTeams, EventTooLarge]], &[]),
+    ("score", &[EVENT, PROPOSAL, &[NotAMatch, ScoreConflict, Busy, ReferenceReused]], &[HELD, APPROVAL]),
+    ("open_event", &[EVENT, OPENING], &[]),
+    ("suspend_event", &[EVENT], &[]),
+    ("event_in_play", &[EVENT], &[]),
+    ("postpone_event", &[EVENT, &[ReferenceReused]], &[]),
+    ("void_event", &[EVENT, PROPOSAL, &[ReferenceReused]], &[HELD, APPROVAL]),
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
     ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed, ApprovalPending]], &[]),
     ("delay_rules", &[MARKET], &[]),

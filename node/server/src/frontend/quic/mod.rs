@@ -378,6 +378,7 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::PriceHistory(_)
         | Response::StartingPrices(_)
         | Response::DelayRules(_)
+        | Response::Match(_)
         | Response::Protection(_)
         | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
         Response::Sportsbook(list) if matches!(**list, BookResponse::Tickets(_) | BookResponse::AllOdds(_)) => {

@@ -122,6 +122,8 @@ impl Efforts {
             | Request::RenewHeartbeat { .. }
             | Request::StartingPrices { .. }
             | Request::GetDelayRules { .. }
+            | Request::GetMatch { .. }
+            | Request::Match(_)
             | Request::SetDelayRules { .. }
             | Request::GetProtection { .. }
             | Request::Protect { .. }

@@ -6,6 +6,7 @@
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
+//! - [`matches`], [`fixtures`]: whole events and their scores; seasons.
 //! - [`tickets`], [`sportsbook`]: fixed-odds bets; odds, offers and the house's terms.
 //! - [`payments`]: deposits and withdrawals through a provider.
 //! - [`log`]: the ledger log.
@@ -30,6 +31,7 @@ mod encryption;
 mod events;
 mod factors;
 mod failure;
+mod fixtures;
 mod forecast;
 mod hook;
 mod invocation;
@@ -40,6 +42,7 @@ mod logins;
 mod market_catalogue;
 mod market_data;
 mod markets;
+mod matches;
 mod nodes;
 mod order_details;
 mod orders;
@@ -97,7 +100,7 @@ use crate::{
 
 const GROUPS: &groups::Groups = &[
     ("Betting", &["orders", "tickets"]),
-    ("Markets", &["markets", "catalogue", "sportsbook", "hook"]),
+    ("Markets", &["markets", "matches", "fixtures", "catalogue", "sportsbook", "hook"]),
     ("Accounts and money", &["accounts", "payments", "ledger"]),
     ("Logins", &["login", "logout", "whoami", "factors", "sessions", "keys"]),
     ("Staff and oversight", &["staff", "policy", "approvals", "acts", "cases", "events", "log"]),
@@ -241,6 +244,12 @@ pub enum CtlCommand {
     /// The sportsbook: the house's terms, offers and odds.
     #[command(subcommand)]
     Sportsbook(sportsbook::SportsbookCommand),
+    /// All markets of an event at once, and a match's score.
+    #[command(subcommand, visible_alias = "match")]
+    Matches(matches::MatchesCommand),
+    /// Create and settle a season's matches from its fixture list.
+    #[command(subcommand)]
+    Fixtures(fixtures::FixturesCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -366,6 +375,8 @@ impl<'a> Session<'a> {
             CtlCommand::Acts(args) => acts::run(self, args).await,
             CtlCommand::Cases(command) => cases::run(self, command).await,
             CtlCommand::Log(command) => log::run(self, command).await,
+            CtlCommand::Matches(command) => matches::run(self, command).await,
+            CtlCommand::Fixtures(command) => fixtures::run(self, command).await,
             CtlCommand::Tickets(command) => tickets::run(self, command).await,
             CtlCommand::Sportsbook(command) => sportsbook::run(self, command).await,
         }
@@ -428,7 +439,9 @@ pub(crate) async fn learn_decimals(CtlLine(args, _): &CtlLine, has_amount: bool)
     use CtlCommand as C;
     let shows_amounts = match &args.command {
         C::Cluster(command) => matches!(command, cluster::ClusterCommand::Stats { .. }),
-        C::Nodes(_) | C::Forecast(_) | C::Catalogue(_) | C::Hook(_) | C::Staff(_) => false,
+        C::Nodes(_) | C::Forecast(_) | C::Catalogue(_) | C::Hook(_) | C::Staff(_) | C::Matches(_) | C::Fixtures(_) => {
+            false
+        }
         C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) => false,
         _ => !args.json,
     };

@@ -1,11 +1,10 @@
 //! `ctl orders`.
 
-use crate::protocol::json::lines::runner_at;
 use clap::{Args, Subcommand};
-use stakehold_actors::domain::lines::Handicap;
 use stakehold_actors::{
     api::{CancelOrder, CancelReport, Details, NewOrder, PlaceReport, Request, Response, WhichOrder},
     domain::{
+        lines::Handicap,
         order_details::OrderRefs,
         types::{
             AccountId, MarketDefinition, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal,
@@ -17,6 +16,7 @@ use stakehold_actors::{
 use super::{Output, Session, cash_out, order_details, parse, show, starting_price, unexpected};
 use crate::{
     client::ClientError,
+    protocol::json::lines::runner_at,
     protocol::{
         json::orders::Order,
         order_pages::Orders,

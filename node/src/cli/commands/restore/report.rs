@@ -95,6 +95,10 @@ fn act_json(LaterAct { at, reference, act, is_confirmed, .. }: &LaterAct) -> Val
         Act::Correction { market, result } => {
             json!({"type": "resettle", "market": market, "result": result_json(result)})
         }
+        Act::Score { event, report } => {
+            json!({"type": "score", "event": event, "half_time": report.half_time, "full_time": report.full_time})
+        }
+        Act::EventVoid { event } => json!({"type": "void_event", "event": event}),
         Act::NonRunner { market, runner, factor } => {
             json!({"type": "remove_runner", "market": market, "runner": runner, "factor": factor})
         }
@@ -124,6 +128,8 @@ fn act_text(act: &LaterAct) -> String {
         Act::Withdrawal { account, amount } => format!("withdrawal of {amount} from account {account}"),
         Act::Settlement { market, .. } => format!("result of market {market}"),
         Act::Correction { market, .. } => format!("corrected result of market {market}"),
+        Act::Score { event, report } => format!("score of event {event}: {report}"),
+        Act::EventVoid { event } => format!("void of event {event}"),
         Act::NonRunner { market, runner, .. } => format!("non-runner {runner} in market {market}"),
     };
     if act.is_confirmed { text } else { format!("{text} (outcome unknown)") }

@@ -3,6 +3,7 @@
 mod batches;
 mod cash_out;
 mod cross_matching;
+mod fixtures;
 mod lines;
 mod starting_price;
 

@@ -5,9 +5,9 @@
 //! - [`table`]: reads CSV as spreadsheets save it. [`values`] parses its times and counts.
 
 pub mod files;
-mod table;
+pub(super) mod table;
 mod times;
-mod values;
+pub(super) mod values;
 
 use std::{collections::VecDeque, ops::Range};
 

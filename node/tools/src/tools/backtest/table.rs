@@ -123,7 +123,7 @@ fn trim(field: &str) -> &str {
 }
 
 /// Bytes that are not UTF-8 are replaced: in a legacy encoding they occur only in names.
-fn decode(bytes: &[u8]) -> Result<String, Defect> {
+pub fn decode(bytes: &[u8]) -> Result<String, Defect> {
     let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
     };
@@ -139,7 +139,7 @@ fn decode(bytes: &[u8]) -> Result<String, Defect> {
 }
 
 /// The delimiter that yields the most times, or else the most fields.
-fn delimiter(text: &str) -> u8 {
+pub fn delimiter(text: &str) -> u8 {
     let score = |delimiter: &u8| {
         let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
         // Line by line, so that an unclosed quote does not hide the rows after it.
@@ -150,7 +150,7 @@ fn delimiter(text: &str) -> u8 {
 }
 
 /// The rows that are neither blank nor comments.
-fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defect>> {
+pub fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defect>> {
     let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
     let (mut rest, mut next_line) = (text, 1);
     let all = std::iter::from_fn(move || {

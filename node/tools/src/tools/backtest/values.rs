@@ -26,7 +26,7 @@ pub enum DateOrder {
 
 impl DateOrder {
     /// The only order in which the date can be read.
-    pub(super) fn shown_by(text: &str) -> Option<Self> {
+    pub(crate) fn shown_by(text: &str) -> Option<Self> {
         match slashed(text)?.0 {
             [13..=31, 1..=12, _] => Some(Self::Dmy),
             [1..=12, 13..=31, _] => Some(Self::Mdy),

@@ -9,11 +9,8 @@ use std::{
 
 use stakehold_actors::domain::{
     ladder::Tick,
-    types::{Minor, RunnerId},
-};
-use stakehold_actors::domain::{
     lines::Handicap,
-    types::{EventId, MarketDefinition},
+    types::{EventId, MarketDefinition, Minor, RunnerId},
 };
 
 use super::{

@@ -21,12 +21,11 @@ use stakehold_actors::{
 };
 
 use self::summary::{Bet, GroupBy, Groups, Market, Summary};
-use super::super::wire::market::runner_at;
 use super::common::{Window, allows, allows_ref, bets_by_market, check_count, check_handicap};
 use crate::frontend::exchange_api::{
     call::{Call, Orders, READS_AT_ONCE, gather, read},
     fault::Fault,
-    wire::{Decimal, Id, MarketRef, Time, TimeRange, market},
+    wire::{Decimal, Id, MarketRef, Time, TimeRange, market, market::runner_at},
 };
 
 const IDS_MAX: usize = 1_000;

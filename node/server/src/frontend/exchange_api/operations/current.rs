@@ -209,7 +209,7 @@ impl Order {
         let in_list = InList {
             market_id: MarketRef(order.market),
             selection_id: order.runner.selection(),
-            handicap: super::super::wire::market::handicap(order.runner),
+            handicap: market::handicap(order.runner),
             price_size: PriceSize { price: Price(order.price), size: limit_size(detail, order.size) },
             average_price_matched: Decimal::average_price(order.matched_value, order.matched),
             regulator_code: market::regulator_code(state),

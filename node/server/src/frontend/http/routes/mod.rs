@@ -19,6 +19,7 @@ pub(super) mod ledger_log;
 mod logins;
 mod market_data;
 mod markets;
+mod matches;
 mod members;
 mod node;
 mod orders;
@@ -277,6 +278,14 @@ pub static ROUTES: &[Route] = &[
     markets::VOID,
     markets::FINALISE,
     markets::REMOVE_RUNNER,
+    matches::SHOW,
+    matches::PUT,
+    matches::SCORE,
+    matches::OPEN,
+    matches::SUSPEND,
+    matches::IN_PLAY,
+    matches::POSTPONE,
+    matches::VOID,
     accounts::ACCOUNT,
     accounts::FUNDS,
     accounts::ACCOUNTS,

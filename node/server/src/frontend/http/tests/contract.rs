@@ -122,6 +122,8 @@ pub(super) fn body(name: &str) -> Value {
         "put_catalogue_event" => json!({"name": "Ascot", "sport": {"id": 7, "name": "Horse Racing"}}),
         "update_market" => json!({"runner_names": [{"runner": 1, "name": "C"}], "clear_start": true}),
         "in_play" => json!({"bet_delay_s": 3}),
+        "put_match" => json!({"home": "A", "away": "B", "markets": [{"rule": "OVER_UNDER", "lines": [2.5]}]}),
+        "score" => json!({"live": {"home": 1, "away": 0}}),
         "set_delay_rules" => json!({"firm": true, "fill_or_kill": false}),
         "settle" => json!({"winners": [1]}),
         "resettle" => {

@@ -98,6 +98,13 @@ impl From<Refusal> for Failure {
             | R::NotClaimant
             | R::CashOutPending
             | R::FinishingOrderRequired
+            | R::MarketDecided
+            | R::NoStartTime
+            | R::MatchBegun
+            | R::ScoreConflict
+            | R::NotAMatch
+            | R::OtherTeams
+            | R::EventTooLarge
             | R::DepositLimit
             | R::CoolingOff
             | R::NoPendingIncrease

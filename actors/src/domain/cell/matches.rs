@@ -1,0 +1,199 @@
+//! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](super::scores) has the results.
+
+use stakehold_raft::{ids::kind, machine::Stamp};
+
+use super::{Cell, apply_context::ApplyContext, lifecycle::Call};
+use crate::domain::{
+    command::{Command, Verdict},
+    format,
+    listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
+    market::Market,
+    matches::{EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, Scoreboard, Scored},
+    retries::{content::content, references::Stored},
+    types::{EventId, MarketId, MarketStatus, Refusal},
+};
+
+impl Cell {
+    pub(super) fn match_call(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        call: &MatchCall,
+        is_firm: bool,
+    ) -> Result<Verdict, Refusal> {
+        if self.format < format::MATCHES {
+            return Err(Refusal::WrongState);
+        }
+        let (event, content) = (call.event, content(&Call::Match(call)));
+        if call.validate().is_err() || self.head.cells.cell_of(kind::EVENT, event.0) != self.head.id {
+            return Err(Refusal::InvalidDefinition);
+        }
+        if let MatchAction::Create(fixture) = &call.action {
+            return self.create_match(ctx, fixture, is_firm);
+        }
+        // Not stored under a reference, which can be used again once the event exists.
+        let markets = self.markets_in(event)?.to_vec();
+        match &call.action {
+            MatchAction::Create(_) => {}
+            MatchAction::Open => self.open_all(ctx, &markets)?,
+            MatchAction::Suspend => self.suspend_all(ctx, event),
+            MatchAction::TurnInPlay { bet_delay_s } => {
+                markets.into_iter().for_each(|id| self.kick_off(ctx, id, *bet_delay_s));
+            }
+            MatchAction::Schedule { start, reference } => {
+                return self.operator_call(reference, content, |cell| {
+                    cell.schedule_event(ctx, event, &markets, *start);
+                    Ok(Stored::Done)
+                });
+            }
+            MatchAction::Score { reference, .. } | MatchAction::Void { reference } => {
+                return self.decide_event(ctx, call, reference, content);
+            }
+        }
+        Ok(Verdict::Done)
+    }
+
+    pub(super) fn markets_in(&self, event: EventId) -> Result<&[MarketId], Refusal> {
+        let markets = self.head.events.get(&event).ok_or(Refusal::UnknownEvent)?;
+        if markets.len() > EVENT_MARKETS_MAX { Err(Refusal::EventTooLarge) } else { Ok(markets) }
+    }
+
+    fn create_match(&mut self, ctx: &ApplyContext<'_>, fixture: &Fixture, is_firm: bool) -> Result<Verdict, Refusal> {
+        let (event, Fixture { home, away, .. }) = (fixture.event.event, fixture);
+        let mut known = match self.matches.get(&event) {
+            Some(known) if (&known.home, &known.away) != (home, away) => return Err(Refusal::OtherTeams),
+            Some(known) => known.clone(),
+            None => {
+                let (start, board) = (fixture.event.open_date, Scoreboard::default());
+                Match { home: home.clone(), away: away.clone(), start, board, markets: Vec::new() }
+            }
+        };
+        let types: Vec<String> = known.markets.iter().map(|scored| scored.rule.market_type()).collect();
+        let missing: Vec<_> = fixture.markets.iter().filter(|new| !types.contains(&new.rule.market_type())).collect();
+        if self.head.events.get(&event).map_or(0, Vec::len) + missing.len() > EVENT_MARKETS_MAX {
+            return Err(Refusal::EventTooLarge);
+        }
+        if self.matches.get(&event).is_none() {
+            self.store_event(ctx.stamp, Box::new(fixture.event.clone()));
+        }
+        for new in missing {
+            let (definition, options) = new.define(fixture, known.start);
+            let market =
+                self.add_market(ctx, definition, &options, NonRunners::None, is_firm).expect("the fixture is valid");
+            known.markets.push(Scored { market, rule: new.rule.clone(), settlement: 0 });
+        }
+        self.matches.insert(event, known);
+        Ok(Verdict::Done)
+    }
+
+    /// Why the market's match, or a proposal, keeps it from opening.
+    pub(super) fn require_may_open(&self, now: Stamp, id: MarketId) -> Result<(), Refusal> {
+        self.require_no_proposal(id)?;
+        let Some(market) = self.market(id).filter(|market| market.status() != MarketStatus::Closed) else {
+            return Ok(());
+        };
+        let Some(known) = self.matches.get(&market.definition().event) else { return Ok(()) };
+        if known.decides(id, known.board) {
+            return Err(Refusal::MarketDecided);
+        }
+        let start = known.start.ok_or(Refusal::NoStartTime)?;
+        let has_begun = start <= now || known.board.live.is_some();
+        if has_begun && !market.in_play() { Err(Refusal::MatchBegun) } else { Ok(()) }
+    }
+
+    /// Whether this pending command, as a call on the market's event, would decide the market.
+    pub(super) fn would_decide(&self, command: &Command, id: MarketId) -> bool {
+        let Command::Match { call, .. } = command else { return false };
+        let is_own = self.market(id).is_some_and(|market| market.definition().event == call.event);
+        is_own
+            && match (&call.action, self.matches.get(&call.event)) {
+                (MatchAction::Score { report, .. }, Some(known)) => {
+                    known.board.with(*report).is_ok_and(|board| known.decides(id, board))
+                }
+                (action, _) => matches!(action, MatchAction::Void { .. }),
+            }
+    }
+
+    /// Fails only if no market is open afterwards.
+    fn open_all(&mut self, ctx: &mut ApplyContext<'_>, markets: &[MarketId]) -> Result<(), Refusal> {
+        let results: Vec<_> =
+            markets.iter().map(|id| self.require_may_open(ctx.stamp, *id).and_then(|()| self.open(ctx, *id))).collect();
+        if results.iter().any(Result::is_ok) {
+            return Ok(());
+        }
+        let mut refusals = results.into_iter().filter_map(Result::err);
+        Err(refusals.find(|refusal| *refusal != Refusal::MarketClosed).unwrap_or(Refusal::MarketClosed))
+    }
+
+    pub(super) fn suspend_all(&mut self, ctx: &mut ApplyContext<'_>, event: EventId) {
+        for id in self.markets_in(event).unwrap_or_default().to_vec() {
+            // A market that is inactive or closed refuses, and takes no bets anyway.
+            let _ = self.suspend(ctx, id);
+        }
+    }
+
+    /// A market that cannot turn in-play is suspended, and opens again only in play or with a later start.
+    fn kick_off(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId, bet_delay_s: Option<u16>) {
+        let Some(market) = self.market(id).filter(|market| market.status() != MarketStatus::Closed) else { return };
+        let bet_delay_s = bet_delay_s.unwrap_or(market.definition().bet_delay_s);
+        if self.require_no_proposal(id).and_then(|()| self.turn_in_play(ctx, id, bet_delay_s)).is_err() {
+            let _ = self.suspend(ctx, id);
+            self.set_missed_start(id, true);
+        }
+    }
+
+    fn schedule_event(&mut self, ctx: &mut ApplyContext<'_>, event: EventId, markets: &[MarketId], start: Option<u64>) {
+        if start.is_none_or(|start| start <= ctx.stamp) {
+            self.suspend_all(ctx, event);
+        }
+        for id in markets {
+            let update = MarketUpdate { start: Some(start), market_time: Some(None), ..MarketUpdate::default() };
+            // A closed market refuses, and keeps its times.
+            let _ = self.apply_update(ctx, *id, update);
+        }
+        if let Some(known) = self.matches.get_mut(&event) {
+            known.start = start;
+        }
+        if let Some(record) = self.events.get(&event) {
+            self.store_event(ctx.stamp, Box::new(Event { open_date: start, ..record.clone() }));
+        }
+    }
+
+    /// # Errors
+    /// If the event is unknown or has too many markets.
+    #[doc(hidden)]
+    pub fn match_view(&self, now: Stamp, event: EventId) -> Result<MatchView, Refusal> {
+        let (known, record) = (self.matches.get(&event), self.event(event).ok_or(Refusal::UnknownEvent)?);
+        let board = known.map(|known| known.board).unwrap_or_default();
+        let row = |market: &Market| {
+            let (id, definition) = (market.id(), market.definition());
+            let rule = known.and_then(|known| known.scored(id)).map(|scored| &scored.rule);
+            let is_waiting = matches!(market.status(), MarketStatus::Inactive | MarketStatus::Suspended);
+            let due = rule.and_then(|rule| rule.result(board, definition));
+            MatchMarket {
+                market: id,
+                name: definition.name.clone(),
+                market_type: definition.market_type.clone(),
+                rule: rule.map(|rule| rule.kind),
+                status: market.status(),
+                in_play: market.in_play(),
+                shut: self.require_may_open(now, id).err().filter(|_| is_waiting),
+                disagrees: due.as_ref().zip(market.result()).is_some_and(|(due, result)| due != result),
+            }
+        };
+        let markets = self.markets_in(event)?.iter().filter_map(|id| self.market(*id)).map(row).collect();
+        let (home, away) = known.map(|known| (known.home.clone(), known.away.clone())).unzip();
+        let start = known.map_or(record.open_date, |known| known.start);
+        Ok(MatchView { event, name: record.name, home, away, start, board, markets })
+    }
+}
+
+impl Match {
+    fn scored(&self, market: MarketId) -> Option<&Scored> {
+        self.markets.iter().find(|scored| scored.market == market)
+    }
+
+    /// Full time also ends the markets without a rule.
+    fn decides(&self, market: MarketId, board: Scoreboard) -> bool {
+        self.scored(market).map_or(board.full_time.is_some(), |scored| scored.rule.is_decided(board))
+    }
+}

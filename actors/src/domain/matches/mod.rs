@@ -1,0 +1,259 @@
+//! Matches: events whose markets one score settles, and the calls that act on all markets of any event.
+
+mod rule;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::rule::{Rule, RuleKind};
+use super::{
+    listing::{
+        catalogue::{Catalogue, MarketFlags},
+        events::Event,
+        options::{MarketOptions, NonRunners},
+        validation::{self, InvalidField, entries, require, within},
+    },
+    market::BET_DELAY_MAX_S,
+    trading::lines::Score,
+    types::{EventId, MarketDefinition, MarketId, MarketStatus, Minor, Reference, Refusal},
+};
+
+/// Markets of an event that one call acts on.
+pub const EVENT_MARKETS_MAX: usize = 1_000;
+/// Markets in one [`Fixture`].
+const FIXTURE_MARKETS_MAX: usize = 64;
+/// Characters of a team's name. A runner's name can have two of them.
+pub const TEAM_CHARS_MAX: usize = 48;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MatchCall {
+    pub event: EventId,
+    pub action: MatchAction,
+}
+
+/// Each passes over the markets that it does not fit, such as closed ones.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MatchAction {
+    /// Creates the match if it is new, and the markets of the types that it lacks.
+    Create(Box<Fixture>),
+    Open,
+    Suspend,
+    /// `None` takes each market's own delay.
+    TurnInPlay {
+        bet_delay_s: Option<u16>,
+    },
+    /// `None` postpones the event, which suspends it.
+    Schedule {
+        start: Option<u64>,
+        reference: Reference,
+    },
+    /// What the report leaves out stays as it is.
+    Score {
+        report: Scoreboard,
+        reference: Reference,
+    },
+    /// Voids the markets that have no result.
+    Void {
+        reference: Reference,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fixture {
+    /// Its `open_date` is the kick-off.
+    pub event: Event,
+    pub home: String,
+    pub away: String,
+    pub markets: Vec<RuledMarket>,
+}
+
+/// A market whose rule gives its runners and its result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RuledMarket {
+    pub rule: Rule,
+    pub name: Option<String>,
+    pub bet_delay_s: u16,
+    pub min_stake: Minor,
+    pub max_stake: Minor,
+    pub commission_bp: u32,
+    pub market_cap: Option<Minor>,
+    pub event_cap: Option<Minor>,
+    pub cross_matching: bool,
+}
+
+/// The goals of normal time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Scoreboard {
+    pub live: Option<Score>,
+    /// This and the next are final for their period.
+    pub half_time: Option<Score>,
+    pub full_time: Option<Score>,
+}
+
+/// A match as its cell keeps it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::domain) struct Match {
+    pub home: String,
+    pub away: String,
+    pub start: Option<u64>,
+    pub board: Scoreboard,
+    pub markets: Vec<Scored>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::domain) struct Scored {
+    pub market: MarketId,
+    pub rule: Rule,
+    /// The number of the settlement that a score made, or 0. A market with another was settled by hand.
+    pub settlement: u32,
+}
+
+/// An event's markets, with its teams and score if it is a match.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MatchView {
+    pub event: EventId,
+    pub name: String,
+    pub home: Option<String>,
+    pub away: Option<String>,
+    pub start: Option<u64>,
+    pub board: Scoreboard,
+    pub markets: Vec<MatchMarket>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MatchMarket {
+    pub market: MarketId,
+    pub name: String,
+    pub market_type: String,
+    pub rule: Option<RuleKind>,
+    pub status: MarketStatus,
+    pub in_play: bool,
+    /// Why an inactive or suspended market cannot open.
+    pub shut: Option<Refusal>,
+    /// The market has another result than the score gives, because it was settled by hand or is final.
+    pub disagrees: bool,
+}
+
+impl MatchCall {
+    pub fn reference(&self) -> Option<&Reference> {
+        use MatchAction::{Create, Open, Schedule, Score, Suspend, TurnInPlay, Void};
+        match &self.action {
+            Schedule { reference, .. } | Score { reference, .. } | Void { reference } => Some(reference),
+            Create(_) | Open | Suspend | TurnInPlay { .. } => None,
+        }
+    }
+
+    pub(crate) fn reference_mut(&mut self) -> Option<&mut Reference> {
+        use MatchAction::{Create, Open, Schedule, Score, Suspend, TurnInPlay, Void};
+        match &mut self.action {
+            Schedule { reference, .. } | Score { reference, .. } | Void { reference } => Some(reference),
+            Create(_) | Open | Suspend | TurnInPlay { .. } => None,
+        }
+    }
+
+    /// Whether the call can settle markets.
+    pub(crate) fn may_pay(&self) -> bool {
+        match &self.action {
+            MatchAction::Score { report, .. } => report.half_time.or(report.full_time).is_some(),
+            action => matches!(action, MatchAction::Void { .. }),
+        }
+    }
+
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        match &self.action {
+            MatchAction::Create(fixture) => {
+                require(fixture.event.event == self.event, "event", "must be that of the call")?;
+                fixture.validate()
+            }
+            MatchAction::TurnInPlay { bet_delay_s } => {
+                within("bet_delay_s", bet_delay_s.unwrap_or(0), 0..=BET_DELAY_MAX_S)
+            }
+            MatchAction::Schedule { start, .. } => validation::time("start", *start),
+            MatchAction::Score { report, .. } => {
+                require(*report != Scoreboard::default(), "live", "or `half_time` or `full_time` must be given")?;
+                let is_possible = Scoreboard::default().with(*report).is_ok();
+                require(is_possible, "half_time", "cannot exceed a later score, and `live` must equal `full_time`")
+            }
+            MatchAction::Open | MatchAction::Suspend | MatchAction::Void { .. } => Ok(()),
+        }
+    }
+}
+
+impl Fixture {
+    fn validate(&self) -> Result<(), InvalidField> {
+        validation::line("home", &self.home, TEAM_CHARS_MAX)?;
+        validation::line("away", &self.away, TEAM_CHARS_MAX)?;
+        require(self.home != self.away, "away", "must differ from `home`")?;
+        self.event.validate()?;
+        entries("markets", self.markets.len(), FIXTURE_MARKETS_MAX)?;
+        self.markets.iter().enumerate().try_for_each(|(at, market)| {
+            let is_first =
+                self.markets[..at].iter().all(|earlier| earlier.rule.market_type() != market.rule.market_type());
+            let checked = market.validate(self).and(require(is_first, "rule", "is given twice"));
+            checked.map_err(|invalid| InvalidField { field: format!("markets[{at}].{}", invalid.field), ..invalid })
+        })
+    }
+}
+
+impl RuledMarket {
+    fn validate(&self, fixture: &Fixture) -> Result<(), InvalidField> {
+        self.rule.validate()?;
+        validation::optional_name("name", &self.name)?;
+        within("bet_delay_s", self.bet_delay_s, 0..=BET_DELAY_MAX_S)?;
+        within("min_stake", self.min_stake.0, 1..=Minor::MAX_AMOUNT.0)?;
+        within("max_stake", self.max_stake.0, self.min_stake.0..=Minor::MAX_AMOUNT.0)?;
+        within("commission_bp", self.commission_bp, 0..=10_000)?;
+        require(self.market_cap.is_none_or(|cap| !cap.is_negative()), "market_cap", "must not be negative")?;
+        require(self.event_cap.is_none_or(|cap| !cap.is_negative()), "event_cap", "must not be negative")?;
+        let (definition, options) = self.define(fixture, None);
+        options.validate(&definition)
+    }
+
+    /// The rule must be valid.
+    pub(in crate::domain) fn define(&self, fixture: &Fixture, start: Option<u64>) -> (MarketDefinition, MarketOptions) {
+        let definition = MarketDefinition {
+            event: fixture.event.event,
+            event_name: fixture.event.name.clone(),
+            name: self.name.clone().unwrap_or_else(|| self.rule.name()),
+            market_type: self.rule.market_type(),
+            runners: self.rule.runners(&fixture.home, &fixture.away),
+            winners: u16::from(self.rule.line_kind().is_none()),
+            complete: true,
+            bet_delay_s: self.bet_delay_s,
+            min_stake: self.min_stake,
+            max_stake: self.max_stake,
+            commission_bp: self.commission_bp,
+            start,
+            market_cap: self.market_cap,
+            event_cap: self.event_cap,
+        };
+        let flags = MarketFlags { cross_matching: self.cross_matching, ..MarketFlags::default() };
+        let catalogue = Box::new(Catalogue { flags, ..Catalogue::default() });
+        (definition, MarketOptions { non_runners: Some(NonRunners::None), catalogue })
+    }
+}
+
+impl Scoreboard {
+    /// The board after a report. The live score is never behind half-time, and ends as that of full time.
+    ///
+    /// # Errors
+    /// If the scores contradict each other.
+    pub fn with(self, report: Self) -> Result<Self, Refusal> {
+        let latest = |a: Score, b: Score| Score { home: a.home.max(b.home), away: a.away.max(b.away) };
+        let (half_time, full_time) = (report.half_time.or(self.half_time), report.full_time.or(self.full_time));
+        let live = full_time.or(report.live).or(self.live.into_iter().chain(half_time).reduce(latest));
+        let is_in_order = half_time.zip(live).is_none_or(|(half_time, live)| latest(half_time, live) == live);
+        let is_taken = report.live.is_none() || report.live == live;
+        if is_in_order && is_taken { Ok(Self { live, half_time, full_time }) } else { Err(Refusal::ScoreConflict) }
+    }
+}
+
+impl std::fmt::Display for Scoreboard {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let live = self.live.filter(|_| self.full_time.is_none());
+        let parts = [("live", live), ("half-time", self.half_time), ("full time", self.full_time)];
+        let known = parts.into_iter().filter_map(|(period, score)| Some(format!("{period} {}", score?)));
+        f.write_str(&known.collect::<Vec<_>>().join(", "))
+    }
+}

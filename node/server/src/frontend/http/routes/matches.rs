@@ -1,0 +1,119 @@
+//! Routes for matches, and for all markets of an event.
+
+use hyper::Method;
+use stakehold_actors::{
+    api::Request,
+    domain::matches::{MatchAction, MatchCall},
+};
+
+use super::{Input, Problem, Route, call};
+use crate::protocol::json::{Empty, markets, matches};
+
+fn on_event(input: &Input<'_>, action: MatchAction) -> Result<Request, Problem> {
+    Ok(Request::Match(Box::new(MatchCall { event: input.event()?, action })))
+}
+
+pub(super) const SHOW: Route = call(
+    Method::GET,
+    "/v1/matches/{event}",
+    "match",
+    "Get an event's markets, and its score if it is a match",
+    |input| Ok(Request::GetMatch { event: input.event()? }),
+)
+.answer::<matches::Match>();
+
+pub(super) const PUT: Route = call(
+    Method::PUT,
+    "/v1/matches/{event}",
+    "put_match",
+    "Create a match, or add the markets that it lacks",
+    |input| {
+        let fixture = input.json::<matches::PutMatch>()?.into_fixture(input.event()?);
+        on_event(input, MatchAction::Create(Box::new(fixture)))
+    },
+)
+.operator()
+.body::<matches::PutMatch>()
+.answer::<matches::Match>();
+
+pub(super) const SCORE: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/score",
+    "score",
+    "Report a score; a final one settles or corrects markets",
+    |input| {
+        let (report, reference) = input.json::<matches::ReportScore>()?.into_parts();
+        let reference = input.reference(reference);
+        on_event(input, MatchAction::Score { report, reference })
+    },
+)
+.operator()
+.body::<matches::ReportScore>()
+.answer::<matches::Match>();
+
+pub(super) const OPEN: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/open",
+    "open_event",
+    "Open or reopen every market that can open",
+    |input| {
+        input.json::<Empty>()?;
+        on_event(input, MatchAction::Open)
+    },
+)
+.operator()
+.body::<Empty>()
+.answer::<matches::Match>();
+
+pub(super) const SUSPEND: Route =
+    call(Method::POST, "/v1/matches/{event}/suspend", "suspend_event", "Suspend all markets of an event", |input| {
+        input.json::<Empty>()?;
+        on_event(input, MatchAction::Suspend)
+    })
+    .operator()
+    .body::<Empty>()
+    .answer::<matches::Match>();
+
+pub(super) const IN_PLAY: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/in-play",
+    "event_in_play",
+    "Turn all markets of an event in-play",
+    |input| {
+        let bet_delay_s = input.json::<markets::TurnInPlay>()?.bet_delay_s;
+        on_event(input, MatchAction::TurnInPlay { bet_delay_s })
+    },
+)
+.operator()
+.body::<markets::TurnInPlay>()
+.answer::<matches::Match>();
+
+pub(super) const POSTPONE: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/postpone",
+    "postpone_event",
+    "Move an event's start, or leave it without one",
+    |input| {
+        let matches::Postpone { start, reference } = input.json()?;
+        let reference = input.reference(reference);
+        on_event(input, MatchAction::Schedule { start, reference })
+    },
+)
+.operator()
+.body::<matches::Postpone>()
+.answer::<matches::Match>();
+
+pub(super) const VOID: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/void",
+    "void_event",
+    "Void all markets of an event that have no result",
+    |input| {
+        let reference = input.json::<markets::OnlyReference>()?.reference;
+        let reference = input.reference(reference);
+        on_event(input, MatchAction::Void { reference })
+    },
+)
+.operator()
+.body::<markets::OnlyReference>()
+.answer::<matches::Match>();
