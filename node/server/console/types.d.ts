@@ -99,6 +99,25 @@ interface Market extends MarketSummary {
   result: { void: boolean; fractions: { runner: number; numerator: number; denominator: number }[] } | null;
 }
 
+interface Score {
+  home: number;
+  away: number;
+}
+
+interface Match {
+  event: number;
+  name: string;
+  home: string | null;
+  away: string | null;
+  start: number | null;
+  live: Score | null;
+  half_time: Score | null;
+  full_time: Score | null;
+  markets: {
+    market: number; name: string; status: MarketStatus; in_play: boolean; shut: string | null; disagrees: boolean;
+  }[];
+}
+
 interface Order {
   order: number;
   market: number;

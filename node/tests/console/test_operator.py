@@ -233,3 +233,32 @@ def test_a_handicap_market_is_created_and_settled_by_its_score(cluster, visit):
     submit(page, "Confirm")
     expect(page.locator("main")).to_contain_text("Ash -0.75 wins half. Ash -1 is a push.")
     expect_available(cluster, backer, 100_000 + 4_500 - 225)
+
+
+def test_a_goal_shows_and_suspends_and_the_final_score_settles_the_match(cluster, visit):
+    markets = [{"rule": "MATCH_ODDS"}, {"rule": "OVER_UNDER", "lines": [0.5]}]
+    fixture = {"home": "Ash", "away": "Elm", "start": "2099-06-01T12:00Z", "markets": markets}
+    cluster.call("PUT", "/matches/4077", json=fixture)
+    market = cluster.get("/matches/4077")["markets"][0]["market"]
+    page = visit(cluster, f"/operator/markets/{market}")
+
+    def expect_statuses(*statuses):
+        wait_for(lambda: tuple(one["status"] for one in cluster.get("/matches/4077")["markets"]) == statuses)
+
+    button(page, "Open all").click()
+    expect_statuses("OPEN", "OPEN")
+    act(page, "All in play", "Turn all in play")
+    act(page, "Report score", "Review", {"Ash": "1"})
+    submit(page, "Confirm")
+    expect_statuses("SUSPENDED", "SUSPENDED")
+    button(page, "Open all").click()
+    expect_statuses("OPEN", "SUSPENDED")
+    expect(page.locator("main")).to_contain_text("Market decided")
+
+    go(page, f"/markets/{market}")
+    expect(page.locator("#score")).to_have_text("Ash 1-0 Elm")
+    go(page, f"/operator/markets/{market}")
+    act(page, "Report score", "Review", {"Ash": "1", "Elm": "2", "Period": "Final at full time"})
+    submit(page, "Confirm")
+    expect(page.locator("main")).to_contain_text("Elm wins.")
+    expect_statuses("CLOSED", "CLOSED")

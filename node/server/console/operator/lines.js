@@ -4,7 +4,10 @@ import { parseDecimal } from "../core/parse.js";
 
 const LINES_MAX = 100;
 
-/** In quarters of a goal. @param {string} text @param {string} name */
+/**
+ * In quarters of a goal.
+ * @param {string} text @param {string} name
+ */
 function parseLine(text, name) {
   const digits = text.trim().replace(/^[-−]/, "");
   const hundredths = parseDecimal(digits, 2, name);
@@ -24,14 +27,18 @@ export function lineRunners(isGoals, pair, first, last) {
     .flatMap((line) => [{ ...pair[0], handicap: line }, { ...pair[1], handicap: isGoals ? line : -line }]);
 }
 
-/** The runners that a result decides most narrowly, which tell the score. @param {Runner[]} runners */
+/**
+ * Names the runners that the result decides most narrowly.
+ * @param {Runner[]} runners
+ */
 export function linesInWords(runners) {
   const paid = runners.filter(({ line_result }) => line_result === "WON" || line_result === "HALF_WON");
   const isOver = (/** @type {Runner} */ runner) =>
     runners[0].handicap && runners[0].handicap === runners[1].handicap && runner.selection === runners[1].selection;
-  const closest = [runners[0], runners[1]].flatMap((side) => paid.filter(({ selection }) => selection === side.selection)
+  const closest = runners.slice(0, 2).flatMap((side) => paid.filter(({ selection }) => selection === side.selection)
     .sort((a, b) => ((a.handicap ?? 0) - (b.handicap ?? 0)) * (isOver(side) ? -1 : 1)).slice(0, 1));
   const words = closest.map(({ name, line_result }) => `${name} ${line_result === "WON" ? "wins" : "wins half"}.`);
   const pushed = runners.find(({ line_result }) => line_result === "PUSH");
-  return [...words, pushed && `${pushed.name} is a push.`, words.length && "Easier lines win."].filter(Boolean).join(" ");
+  const rest = [pushed && `${pushed.name} is a push.`, words.length && "Easier lines win."];
+  return [...words, ...rest].filter(Boolean).join(" ");
 }

@@ -12,6 +12,7 @@ import { badge, button, card, heading, notice, toastError } from "../ui/parts.js
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { stateBadge } from "./markets.js";
+import { matchCard } from "./match.js";
 import { openNewMarket } from "./new-market.js";
 import { confirmResult, inWords, openResult } from "./result.js";
 
@@ -176,7 +177,11 @@ export function manageMarketScreen(root, signal, [id]) {
   function done() {
     view.refresh();
   }
-  const view = resource(signal, () => get(`/markets/${id}`), (market) => page(market, done), POLL_MS);
-  root.append(view.element);
+  const whole = h("div");
+  const view = resource(signal, () => get(`/markets/${id}`), (market) => {
+    if (!whole.firstChild && Number.isSafeInteger(market.event)) whole.append(matchCard(signal, market.event));
+    return page(market, done);
+  }, POLL_MS);
+  root.append(view.element, whole);
   if (may("readSportsbook")) root.append(offerCards(signal, id));
 }

@@ -105,7 +105,7 @@ function openScore(market, done) {
     action: "Review",
     body: h("div", "field-pairs", field("Home goals", home), field("Away goals", away)),
     submit() {
-      const score = { home: parseDecimal(home.value, 0, "home goals"), away: parseDecimal(away.value, 0, "away goals") };
+      const score = { home: parseDecimal(home.value, 0, "goals"), away: parseDecimal(away.value, 0, "goals") };
       confirmResult(market, { void: false, fractions: [], score }, done);
     },
   });

@@ -76,7 +76,7 @@ interface Audit extends Record<LedgerClass, number> {
 
 type AccountSummary = Pick<Account, "account" | "name" | "available" | "in_markets" | "owed">;
 type SportingEvent = { event: number; name: string; sport?: Category | null };
-type MarketResult = NonNullable<Market["result"]> & { score?: { home: number; away: number } };
+type MarketResult = NonNullable<Market["result"]> & { score?: Score };
 
 type MinuteLoad = Record<"commands" | "requests" | "connections", number>;
 type ForecastMinute = { at: number; actual: MinuteLoad | null; forecast: MinuteLoad | null };

@@ -13,7 +13,7 @@ const ACTIONS = {
   confirm_limits: "Confirm higher limits", time_out: "Start time-out", exclude: "Start self-exclusion",
   request_return: "Request return from self-exclusion", reopen_log: "Reopen ledger log",
   set_sportsbook: "Set the sportsbook's terms", set_offer: "Offer at fixed odds", end_offer: "End fixed-odds offer",
-  set_odds: "Feed fixed odds",
+  set_odds: "Feed fixed odds", put_match: "Create match", score: "Report score",
 };
 
 /**

@@ -5,17 +5,19 @@ import { h, patch } from "../core/dom.js";
 import { money, percent, plural, startTime } from "../core/format.js";
 import { store, watch } from "../core/store.js";
 import { follow } from "../core/stream.js";
-import { keepLoaded } from "../core/tasks.js";
+import { every, keepLoaded } from "../core/tasks.js";
 import { heading, link, loading, notice, profit } from "../ui/parts.js";
 import { gridView } from "./grid.js";
 import { chartView } from "./history.js";
 import { ladderView } from "./ladders.js";
 import { MarketState } from "./market-state.js";
 import { ordersCard } from "./orders.js";
+import { scoreText } from "./score.js";
 import { Slip } from "./slip.js";
 
 /** @typedef {(root: HTMLElement, signal: AbortSignal, state: MarketState, slip: Slip | null) => void} MarketView */
 
+const SCORE_POLL_MS = 2000;
 /** @type {Record<string, [title: string, view: MarketView]>} */
 const VIEWS = { "": ["Grid", gridView], ladder: ["Ladder", ladderView], chart: ["Chart", chartView] };
 
@@ -43,9 +45,10 @@ function show(root, signal, state, view) {
   /** @type {MarketSummary[]} */
   let siblings = [];
   keepLoaded(signal, [], async () => (siblings = (await get("/markets", { events: event, limit: 200 })).markets));
+  const score = liveScore(signal, event);
   document.title = `${event_name} · ${name} · Stakehold`;
   root.replaceChildren(h("div", slip ? "trading" : "",
-    h("div", "stack", head, content),
+    h("div", "stack", head, score, content),
     slip && h("div", "stack side", slip.element, orders)));
   watch(signal, () => {
     root.classList.toggle("stale", !store.live);
@@ -54,6 +57,25 @@ function show(root, signal, state, view) {
     if (slip) patch(orders, ordersCard(state));
   });
   VIEWS[view][1](content, signal, state, slip);
+}
+
+/**
+ * Hidden until the event has a score. An event that is no match is read once.
+ * @param {AbortSignal} signal @param {number} event
+ */
+function liveScore(signal, event) {
+  const element = h("p", { class: "card pad", id: "score", hidden: true, "aria-live": "polite" });
+  let isMatch = Number.isSafeInteger(event);
+  async function read() {
+    /** @type {Match | undefined} */
+    const match = isMatch ? await get(`/matches/${event}`).catch(() => undefined) : undefined;
+    if (match) isMatch = match.home != null;
+    if (element.textContent !== scoreText(match)) element.textContent = scoreText(match);
+    element.hidden = !element.textContent;
+  }
+  read();
+  every(signal, SCORE_POLL_MS, read);
+  return element;
 }
 
 /** @param {MarketState} state @param {MarketSummary[]} siblings The event's markets. @param {string} view */

@@ -16,9 +16,8 @@ use stakehold_actors::{
 use super::{Output, Session, cash_out, order_details, parse, show, starting_price, unexpected};
 use crate::{
     client::ClientError,
-    protocol::json::lines::runner_at,
     protocol::{
-        json::orders::Order,
+        json::{lines::runner_at, orders::Order},
         order_pages::Orders,
         problem::steps_beside,
         rule_texts::{MINIMUM_STAKE, SELF_TRADE},
