@@ -11,6 +11,7 @@ mod clients;
 mod delays;
 mod lines;
 mod logins;
+mod matches;
 mod operator;
 mod payments;
 mod products;
@@ -175,6 +176,7 @@ struct Run {
     has_products: bool,
     has_tickets: bool,
     has_lines: bool,
+    has_matches: bool,
     /// New markets have a firm delay, and soon turn in-play.
     has_delays: bool,
     has_payments: bool,
@@ -258,6 +260,7 @@ impl Run {
             has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
             has_tickets: false,
             has_lines: false,
+            has_matches: false,
             has_delays: false,
             has_payments: false,
             outside: payments::Outside::default(),
@@ -314,6 +317,9 @@ impl Run {
         }
         if self.has_tickets {
             self.trade_tickets();
+        }
+        if self.has_matches {
+            self.run_matches();
         }
         if self.has_payments {
             self.make_payments();

@@ -8,19 +8,24 @@ use stakehold_actors::domain::{
 
 use super::{Episode, Failure, PLAIN_EPISODES, Run, START, Watch};
 
-/// One seed in this many also has such an episode, after its others.
+/// One seed in this many also has two such episodes after its others, one of them with [matches](super::matches).
 const LINE_EPISODES: u64 = 11;
 
-/// Runs the seed's episode with lines, if it has one, and adds it to `first`.
+/// Runs the seed's episodes with lines, if it has any, and adds them to `first`.
 pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -> Result<Episode, Failure> {
     if seed <= PLAIN_EPISODES || !seed.is_multiple_of(LINE_EPISODES) {
         return Ok(first);
     }
     let (has_tickets, has_delays) = (seed.is_multiple_of(2), seed.is_multiple_of(3));
-    let mut run = Run { has_lines: true, has_products: !has_tickets, has_tickets, has_delays, ..Run::new(seed, watch) };
-    // Until then, older cells refuse the markets.
-    run.raises.extend(run.world.books.cells.all().map(|cell| (START + 500, cell, format::LINES)));
-    first.add(run.run(seed, steps)?);
+    for has_matches in [false, true] {
+        // The reference knows only small lines, and a match's runners by their names.
+        let plain = Run { is_odd: false, has_catalogue: false, ..Run::new(seed, watch) };
+        let mut run =
+            Run { has_lines: true, has_matches, has_products: !has_tickets, has_tickets, has_delays, ..plain };
+        // Until then, older cells refuse the markets.
+        run.raises.extend(run.world.books.cells.all().map(|cell| (START + 500, cell, format::LINES)));
+        first.add(run.run(seed, steps)?);
+    }
     Ok(first)
 }
 

@@ -27,7 +27,7 @@ impl Run {
     /// A few markets ask for cross-matching where it is not allowed.
     pub(super) fn offer_products(&mut self, definition: &MarketDefinition, options: &mut MarketOptions) {
         let flags = &mut options.catalogue.flags;
-        flags.starting_price = self.rng.percent(70);
+        flags.starting_price = self.rng.percent(70) && !self.has_matches;
         flags.cross_matching = self.rng.percent(if definition.complete && definition.winners == 1 { 70 } else { 5 });
         if flags.cross_matching && self.rng.percent(90) {
             options.non_runners = None;

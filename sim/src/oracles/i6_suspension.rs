@@ -194,8 +194,30 @@ impl Times {
                 return Err(Violation::new("I6", format!("{key:?} was accepted at {}: {obstacle}", entry.stamp)));
             }
         }
+        self.follow_events(books, facts);
         self.compare(books, facts)?;
         self.payouts(facts)
+    }
+
+    /// Takes over the states that a call on a whole event has left, which the reference exchange checks. Such a call must be
+    /// the last item of its entry, and the event must have no starting prices.
+    fn follow_events(&mut self, books: &Books, facts: &Facts<'_>) {
+        let (cell, stamp) = (books.cell(facts.entry.cell), facts.entry.stamp);
+        let Some(Item::Command(Command::Match { call, .. })) = facts.entry.items.last() else { return };
+        let rows = cell.match_view(stamp, call.event).map(|view| view.markets).unwrap_or_default();
+        for market in rows.iter().filter_map(|row| cell.market(row.market)) {
+            let old = self.lives.remove(&market.id());
+            let life = Life {
+                status: market.status(),
+                in_play: market.in_play(),
+                epoch: market.epoch(),
+                start: market.definition().start.filter(|start| *start > stamp),
+                cancel_epochs: old.map(|old| old.cancel_epochs).unwrap_or_default(),
+                auctions: None,
+                turns: None,
+            };
+            self.lives.insert(market.id(), life);
+        }
     }
 
     /// A market whose start has come suspends itself before anything else of the entry.

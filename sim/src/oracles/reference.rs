@@ -17,6 +17,7 @@ mod filing;
 mod lifecycle;
 mod lines;
 mod market;
+mod matches;
 mod matching;
 mod payments;
 mod protocol;

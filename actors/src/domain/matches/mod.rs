@@ -207,11 +207,14 @@ impl RuledMarket {
         require(self.market_cap.is_none_or(|cap| !cap.is_negative()), "market_cap", "must not be negative")?;
         require(self.event_cap.is_none_or(|cap| !cap.is_negative()), "event_cap", "must not be negative")?;
         let (definition, options) = self.define(fixture, None);
+        if definition.has_lines() {
+            definition.check_lines()?;
+        }
         options.validate(&definition)
     }
 
     /// The rule must be valid.
-    pub(in crate::domain) fn define(&self, fixture: &Fixture, start: Option<u64>) -> (MarketDefinition, MarketOptions) {
+    pub fn define(&self, fixture: &Fixture, start: Option<u64>) -> (MarketDefinition, MarketOptions) {
         let definition = MarketDefinition {
             event: fixture.event.event,
             event_name: fixture.event.name.clone(),

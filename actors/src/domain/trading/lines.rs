@@ -23,7 +23,16 @@ const ID_STRIDE: u64 = 10_000_000_000;
 
 /// A handicap or goal line, in quarters of a goal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "i16")]
 pub struct Handicap(i16);
+
+impl TryFrom<i16> for Handicap {
+    type Error = &'static str;
+
+    fn try_from(quarters: i16) -> Result<Self, Self::Error> {
+        Self::from_quarters(quarters.into()).ok_or("a handicap is out of range")
+    }
+}
 
 impl Handicap {
     pub const ZERO: Self = Self(0);

@@ -24,6 +24,7 @@ use super::{
     lifecycle::Moves,
     lines,
     market::Market,
+    matches::Match,
     payments::Payment,
     sportsbook::Book,
     wallet::{MAX_BALANCE, Wallet},
@@ -132,8 +133,9 @@ pub struct Cell {
     pub(super) placed: u64,
     pub(super) events: BTreeMap<EventId, Vec<MarketId>>,
     pub(super) event_records: BTreeMap<EventId, Event>,
+    pub(super) matches: BTreeMap<EventId, Match>,
     /// First calls and their answers.
-    calls: Table<(Option<AccountId>, Reference), (Command, Verdict)>,
+    pub(super) calls: Table<(Option<AccountId>, Reference), (Command, Verdict)>,
     /// First instructions and their verdicts; without the instruction where it has not come yet.
     pub(super) verdicts: Verdicts,
     /// Those of them that a market forgets when it is final.
@@ -181,6 +183,7 @@ impl Cell {
             placed: 0,
             events: BTreeMap::new(),
             event_records: BTreeMap::new(),
+            matches: BTreeMap::new(),
             calls: Table::default(),
             verdicts: Table::default(),
             forgettable: BTreeSet::new(),
@@ -319,7 +322,9 @@ impl Cell {
                 self.cancel_everywhere(*account);
                 Ok(Verdict::Done)
             }
-            Command::Open { market } => self.live(*market, |m| m.open().map(|()| Moves::default())),
+            Command::Open { market } => {
+                self.may_open(*market).and_then(|()| self.live(*market, |m| m.open().map(|()| Moves::default())))
+            }
             Command::Suspend { market } => self.live(*market, |m| m.suspend().map(|()| Moves::default())),
             Command::TurnInPlay { market, bet_delay_s } => {
                 self.live(*market, |market| market.turn_in_play(*bet_delay_s))
@@ -374,7 +379,7 @@ impl Cell {
             | Command::OpenCase { .. } => {
                 unreachable!("logins, administration, protection and cases have their own models at the core level")
             }
-            Command::Match { .. } => unreachable!("no workload has matches"),
+            Command::Match { call, is_firm } => self.match_call(command, call, *is_firm),
             Command::Raise { format } => {
                 self.raise(*format);
                 Ok(Verdict::Done)

@@ -1,0 +1,240 @@
+//! Reference matches (`docs/football.md`). It takes the limits and the definitions from the exchange, and finds each
+//! winner by the runner's name.
+
+use stakehold_actors::domain::{
+    catalogue::MarketUpdate,
+    command::{Command, Verdict},
+    events::Event,
+    lines::Score,
+    matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, Scoreboard},
+    options::NonRunners,
+    types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, WinFraction},
+};
+use stakehold_raft::ids::kind;
+
+use super::{
+    cell::{Cell, Due, SAFEGUARDS},
+    lifecycle::Moves,
+    lines,
+    market::Market,
+};
+
+#[derive(Clone, Debug, Default)]
+pub struct Match {
+    teams: [String; 2],
+    start: Option<u64>,
+    board: Scoreboard,
+    /// Each with the version of the settlement that a score made.
+    markets: Vec<(MarketId, Rule, u32)>,
+}
+
+impl Match {
+    fn result(&self, board: Scoreboard, rule: &Rule, market: &Market) -> Option<MarketResult> {
+        let leader = |score: Score, draw: &str| match i32::from(score.home) - i32::from(score.away) {
+            0 => draw.to_owned(),
+            lead => self.teams[usize::from(lead < 0)].clone(),
+        };
+        let full @ Score { home, away } =
+            if rule.kind == RuleKind::HalfTime { board.half_time? } else { board.full_time? };
+        let winner = match rule.kind {
+            RuleKind::Handicap | RuleKind::GoalLine => {
+                return Some(lines::take(&market.definition, &MarketResult::Score(full))?.1);
+            }
+            RuleKind::DrawNoBet if home == away => return Some(MarketResult::Void),
+            RuleKind::MatchOdds | RuleKind::DrawNoBet | RuleKind::HalfTime => leader(full, "The Draw"),
+            RuleKind::OverUnder if 4 * i32::from(home + away) > rule.lines[0].quarters() => {
+                format!("Over {} goals", rule.lines[0])
+            }
+            RuleKind::OverUnder => format!("Under {} goals", rule.lines[0]),
+            RuleKind::BothTeamsToScore => if home > 0 && away > 0 { "Yes" } else { "No" }.into(),
+            RuleKind::CorrectScore if home <= 3 && away <= 3 => full.to_string(),
+            RuleKind::CorrectScore if home == away => "Any other draw".into(),
+            RuleKind::CorrectScore => format!("Any other {} win", if home > away { "home" } else { "away" }),
+            RuleKind::HalfTimeFullTime => format!("{}/{}", leader(board.half_time?, "Draw"), leader(full, "Draw")),
+        };
+        let runners = market.definition.runners.iter();
+        let fractions = runners
+            .map(|runner| (runner.id, WinFraction { numerator: u32::from(runner.name == winner), denominator: 1 }));
+        Some(MarketResult::Fractions(fractions.collect()))
+    }
+
+    /// Whether the market's period is over, or every score that can still come gives one result.
+    fn is_decided(&self, market: &Market) -> bool {
+        let (Scoreboard { live, half_time, full_time }, now) = (self.board, self.board.live.unwrap_or_default());
+        let Some((_, rule, _)) = self.markets.iter().find(|(id, ..)| *id == market.id) else {
+            return full_time.is_some();
+        };
+        let after = |(home, away): (u16, u16)| {
+            let score = Some(Score { home: now.home + home, away: now.away + away });
+            self.result(Scoreboard { live, half_time: half_time.or(score), full_time: score }, rule, market)
+        };
+        full_time.is_some() || [(20, 0), (0, 20), (20, 20)].into_iter().all(|more| after(more) == after((0, 0)))
+    }
+}
+
+impl Cell {
+    pub(super) fn match_call(
+        &mut self,
+        command: &Command,
+        call: &MatchCall,
+        is_firm: bool,
+    ) -> Result<Verdict, Refusal> {
+        let event = call.event;
+        if self.format < SAFEGUARDS {
+            return Err(Refusal::WrongState);
+        }
+        if call.validate().is_err() || self.cells.cell_of(kind::EVENT, event.0) != self.id {
+            return Err(Refusal::InvalidDefinition);
+        }
+        let markets = self.events.get(&event).cloned().or(self.event_records.get(&event).map(|_| Vec::new()));
+        match (&call.action, markets) {
+            (MatchAction::Create(fixture), _) => self.create_match(fixture, is_firm)?,
+            (_, None) => return Err(Refusal::UnknownEvent),
+            (MatchAction::Open, Some(markets)) => {
+                let verdicts: Vec<_> =
+                    markets.into_iter().map(|market| self.dispatch(&Command::Open { market }, false)).collect();
+                let best = verdicts
+                    .into_iter()
+                    .min_by_key(|verdict| verdict.as_ref().err().map(|why| *why == Refusal::MarketClosed));
+                best.unwrap_or(Err(Refusal::MarketClosed))?;
+            }
+            (MatchAction::Suspend, Some(markets)) => markets.into_iter().for_each(|id| _ = self.halt(id)),
+            (MatchAction::TurnInPlay { bet_delay_s }, Some(markets)) => {
+                for id in markets {
+                    let turn =
+                        |market: &mut Market| market.turn_in_play(bet_delay_s.unwrap_or(market.definition.bet_delay_s));
+                    if self.live(id, turn).is_err() {
+                        let _ = self.halt(id);
+                        self.market(id)?.missed_start = true;
+                    }
+                }
+            }
+            (MatchAction::Schedule { start, reference }, Some(markets)) => {
+                return self.once_by(command, None, reference, |cell| Ok(cell.schedule(event, &markets, *start)));
+            }
+            (MatchAction::Void { reference }, Some(mut markets)) => {
+                markets.retain(|id| self.markets[id].version == 0);
+                return self.once_by(command, None, reference, |cell| {
+                    markets.into_iter().for_each(|id| cell.impose(id, &MarketResult::Void));
+                    Ok(Verdict::Done)
+                });
+            }
+            (MatchAction::Score { report, reference }, Some(markets)) => {
+                if !self.calls.contains_key(&(None, reference.clone())) {
+                    self.score(event, &markets, *report)?;
+                }
+                return self.once_by(command, None, reference, |_| Ok(Verdict::Done));
+            }
+        }
+        Ok(Verdict::Done)
+    }
+
+    pub(super) fn may_open(&self, id: MarketId) -> Result<(), Refusal> {
+        let market = self.markets.get(&id).filter(|market| market.status != MarketStatus::Closed);
+        match market.and_then(|market| Some((market, self.matches.get(&market.definition.event)?))) {
+            Some((market, known)) if known.is_decided(market) => Err(Refusal::MarketDecided),
+            Some((_, Match { start: None, .. })) => Err(Refusal::NoStartTime),
+            Some((market, known))
+                if !market.in_play && (known.start <= Some(self.stamp) || known.board.live.is_some()) =>
+            {
+                Err(Refusal::MatchBegun)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn halt(&mut self, market: MarketId) -> Result<Verdict, Refusal> {
+        self.dispatch(&Command::Suspend { market }, false)
+    }
+
+    fn create_match(&mut self, fixture: &Fixture, is_firm: bool) -> Result<(), Refusal> {
+        let (event, teams) = (fixture.event.event, [fixture.home.clone(), fixture.away.clone()]);
+        if !self.matches.contains_key(&event) {
+            self.put_event(&fixture.event)?;
+        }
+        let new = Match { teams: teams.clone(), start: fixture.event.open_date, ..Match::default() };
+        let mut known = self.matches.get(&event).cloned().unwrap_or(new);
+        if known.teams != teams {
+            return Err(Refusal::OtherTeams);
+        }
+        for new in &fixture.markets {
+            if known.markets.iter().all(|(_, rule, _)| rule.market_type() != new.rule.market_type()) {
+                let (definition, options) = new.define(fixture, known.start);
+                let Verdict::MarketCreated(id) =
+                    self.create_market(&definition, NonRunners::None, *options.catalogue)?
+                else {
+                    continue;
+                };
+                self.market(id)?.rules.firm = is_firm;
+                known.markets.push((id, new.rule.clone(), 0));
+            }
+        }
+        self.matches.insert(event, known);
+        Ok(())
+    }
+
+    fn schedule(&mut self, event: EventId, markets: &[MarketId], start: Option<u64>) -> Verdict {
+        if start <= Some(self.stamp) {
+            markets.iter().for_each(|id| _ = self.halt(*id));
+        }
+        let update = MarketUpdate { start: Some(start), market_time: Some(None), ..MarketUpdate::default() };
+        markets.iter().for_each(|id| _ = self.update_market(*id, &update));
+        self.matches.entry(event).and_modify(|known| known.start = start);
+        self.event_records.entry(event).and_modify(|record: &mut Event| record.open_date = start);
+        Verdict::Done
+    }
+
+    fn impose(&mut self, id: MarketId, result: &MarketResult) {
+        if self.markets[&id].status == MarketStatus::Inactive {
+            let _ = self.live(id, |market| {
+                (market.status, market.epoch) = (MarketStatus::Suspended, market.epoch + 1);
+                Ok(Moves::default())
+            });
+        }
+        let settled = self.live(id, |market| match market.version {
+            0 => market.settle(result).map(|()| Moves::default()),
+            _ => market.resettle(result).map(|rounding| Moves { rounding: -rounding, ..Moves::default() }),
+        });
+        self.due.extend(settled.ok().map(|_| (self.stamp, Due::Settlement(id))));
+    }
+
+    fn score(&mut self, event: EventId, markets: &[MarketId], report: Scoreboard) -> Result<(), Refusal> {
+        let mut known = self.matches.get(&event).cloned().ok_or(Refusal::NotAMatch)?;
+        let (before, board) = (known.board.live.unwrap_or_default(), known.board.with(report)?);
+        let mut changes = Vec::new();
+        for (at, (id, rule, version)) in known.markets.iter().enumerate() {
+            let market = &self.markets[id];
+            let result = known.result(board, rule, market).filter(|result| market.result.as_ref() != Some(result));
+            changes.extend(
+                result.filter(|_| market.version == *version && !market.finalised).map(|result| (at, *id, result)),
+            );
+        }
+        if changes.iter().any(|(_, id, _)| self.markets[id].reached.is_some()) {
+            return Err(Refusal::Busy);
+        }
+        for (at, id, result) in changes {
+            self.impose(id, &result);
+            known.markets[at].2 += 1;
+        }
+        self.matches.insert(event, Match { board, ..known });
+        for &id in markets {
+            if board.live.unwrap_or_default() != before {
+                let _ = self.halt(id).and_then(|_| self.live(id, |market| Ok(market.cancel_lapsing())));
+            } else if self.may_open(id).is_err() {
+                let _ = self.halt(id);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Market {
+    fn cancel_lapsing(&mut self) -> Moves {
+        for at in self.all_open() {
+            if self.orders[at].persistence == Persistence::Lapse {
+                self.cancel(at, i64::MAX);
+            }
+        }
+        self.release_all()
+    }
+}
