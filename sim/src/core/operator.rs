@@ -93,9 +93,10 @@ impl Run {
             // Each policy by name, or the default.
             let non_runners = NonRunners::ALL.get(self.count as usize % 4).copied();
             let mut options = MarketOptions { non_runners, catalogue: self.catalogue() };
-            if definition.has_lines() && self.rng.percent(90) {
-                options.non_runners = None;
-            } else if self.has_products {
+            if definition.has_lines() {
+                options.non_runners = options.non_runners.filter(|policy| *policy == NonRunners::None);
+            }
+            if self.has_products && (!definition.has_lines() || self.rng.percent(10)) {
                 self.offer_products(&definition, &mut options);
             }
             if self.has_delays {

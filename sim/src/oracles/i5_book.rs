@@ -90,11 +90,13 @@ impl Pitches {
 
     pub fn entry(&mut self, books: &Books, facts: &Facts<'_>) -> Result<(), Violation> {
         let cell = books.cell(facts.entry.cell);
-        for id in &facts.markets {
-            if let Some(market) = cell.market(*id)
-                && !self.pitches.contains_key(id)
+        // Creating a match names none of its markets.
+        let has_match = facts.entry.items.iter().any(|item| matches!(item, Item::Command(Command::Match { .. })));
+        for id in facts.markets.iter().copied().chain(has_match.then(|| cell.market_ids()).into_iter().flatten()) {
+            if let Some(market) = cell.market(id)
+                && !self.pitches.contains_key(&id)
             {
-                self.pitches.insert(*id, Pitch::new(market.definition()));
+                self.pitches.insert(id, Pitch::new(market.definition()));
             }
         }
         let mut steps: BTreeMap<MarketId, Step<'_>> = BTreeMap::new();

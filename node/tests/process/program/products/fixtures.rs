@@ -12,7 +12,7 @@ use crate::program::{
 async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() {
     let (cluster, directory) = (start().await, tempfile::tempdir().unwrap());
     let file = directory.path().join("season.csv");
-    let line = |flags: &str| format!("fixtures import {} --timezone Europe/London {flags}", file.display());
+    let line = |flags: &str| format!("fixtures import {} --timezone Europe/London{flags}", file.display());
     let import = |rows: &str, flags: &str, expected: Value| {
         std::fs::write(&file, format!("Date,Time,HomeTeam,AwayTeam,FTHG,FTAG,HTHG,HTAG\n{rows}")).unwrap();
         let report = ctl_json(&cluster, &line(flags));
@@ -21,7 +21,7 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     };
     let planned = "2090-08-16,20:00,Ash,Elm,,,,\n2090-08-17,,Oak,Yew,,,,\n";
     let counts = |settled, changed| json!({"events": 2, "markets": 22, "settled": settled, "changed": changed});
-    import(planned, "--dry-run", counts(0, 2));
+    import(planned, " --dry-run", counts(0, 2));
     let report = import(planned, "", counts(0, 2));
     import(planned, "", counts(0, 0));
     assert!(has(&report["notes"], &json!([{"note": "it has no time, so it cannot open"}])), "{report}");
@@ -43,7 +43,7 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     assert!(String::from_utf8_lossy(&refused.stderr).contains("line 3") && !refused.status.success());
 
     let played = "2090-08-16,20:00,Ash,Elm,2,1,1,0\n2090-08-18,15:00,Oak,Yew,0,0,,\n";
-    import(played, "--no-results", counts(0, 0));
+    import(played, " --no-results", counts(0, 0));
     import(played, "", counts(2, 2));
     assert_eq!(market.available(1).await, DEPOSIT + 2_000);
     ctl(&cluster, &format!("matches score {event} --full-time 2-2"));

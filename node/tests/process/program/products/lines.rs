@@ -25,7 +25,7 @@ async fn a_handicap_market_is_traded_settled_and_corrected_by_its_score() {
     let order = market.post("orders", back.clone()).await.unwrap()["orders"][0].take();
     back["handicap"] = json!(-0.7);
     assert_fails(market.post("orders", back).await, "a multiple of 0.25");
-    assert_fails(market.post("settle", json!({"winners": [1]})).await, "settled with a score");
+    assert_fails(market.post("settle", json!({"winners": [1]})).await, "give a line market a score");
 
     ctl(&cluster, &format!("markets settle {id} --score 2-1"));
     assert_eq!(market.available(1).await, DEPOSIT + 4_500);

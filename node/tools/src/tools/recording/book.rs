@@ -98,6 +98,8 @@ pub struct RecordedMarket {
     impossible: BTreeMap<(RunnerId, Side, Micros), Impossible>,
     traded: BTreeMap<(RunnerId, Micros), Micros>,
     crossed: BTreeSet<RunnerId>,
+    /// For a market on a finer ladder: the recorded sizes by price, under the level that takes them.
+    fine: Option<BTreeMap<Level, BTreeMap<Micros, Micros>>>,
 }
 
 /// What one message changed in a market.
@@ -125,6 +127,7 @@ impl RecordedMarket {
             impossible: BTreeMap::new(),
             traded: BTreeMap::new(),
             crossed: BTreeSet::new(),
+            fine: None,
         }
     }
 
@@ -162,6 +165,7 @@ impl RecordedMarket {
                     before.entry(level).or_insert(size);
                 }
                 self.tables.clear();
+                self.fine.iter_mut().for_each(BTreeMap::clear);
                 self.impossible.clear();
                 traded_before.append(&mut self.traded);
             }
@@ -209,6 +213,9 @@ impl RecordedMarket {
             status => status,
         };
         self.in_play |= definition.in_play;
+        if definition.has_fine_lines() {
+            self.fine.get_or_insert_default();
+        }
         for &RunnerEntry { runner, status, reduction, .. } in &definition.runners {
             let removed = status == RunnerStatus::Removed && lasts(self.outlook.removals.get(&runner).copied());
             if !removed || !self.live.remove(&runner) {
@@ -256,6 +263,7 @@ impl RecordedMarket {
         if !self.live.contains(&runner) {
             return;
         }
+        let (price, size) = self.coarsen(runner, side, price, size).unwrap_or((price, size));
         let key = (runner, side, price);
         self.impossible.remove(&key);
         let level = price.hundredths().filter(|&price| Tick::of_price(price).is_some());
@@ -275,6 +283,21 @@ impl RecordedMarket {
                 self.impossible.insert(key, why);
             }
         }
+    }
+
+    /// Moves an offer of a finer ladder to the nearest tick that asks no less, so that no book becomes crossed. Returns
+    /// that price, and the sum of the offers there.
+    fn coarsen(&mut self, runner: RunnerId, side: Side, price: Micros, size: Micros) -> Option<(Micros, Micros)> {
+        let (fine, hundredths) = (self.fine.as_mut()?, price.hundredths()?);
+        let mut ticks = Tick::all().map(Tick::price);
+        let tick = match side {
+            Side::Back => ticks.find(|tick| *tick >= hundredths)?,
+            Side::Lay => ticks.rfind(|tick| *tick <= hundredths)?,
+        };
+        let sizes = fine.entry(Level { runner, side, price: tick }).or_default();
+        sizes.insert(price, size);
+        let sum = sizes.values().fold(0_i64, |sum, size| sum.saturating_add(size.0));
+        Some((Micros(i64::from(tick) * (Micros::ONE / 100)), Micros(sum)))
     }
 
     fn possible(&self, price: Option<u32>, size: Micros) -> Result<(u32, Minor), Impossible> {

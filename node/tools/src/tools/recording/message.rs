@@ -54,6 +54,11 @@ impl Definition {
     pub(crate) fn has_lines(&self) -> bool {
         self.betting_type == "ASIAN_HANDICAP_DOUBLE_LINE"
     }
+
+    /// Whether it is a line market whose prices have steps of 0.01, as Betfair's do.
+    pub(crate) fn has_fine_lines(&self) -> bool {
+        self.has_lines() && self.price_ladder.as_deref() == Some("FINEST")
+    }
 }
 
 impl RunnerChange {

@@ -260,7 +260,9 @@ impl MarketSurvey {
                 first.betting_type
             ));
         }
-        if let Some(ladder) = first.price_ladder.as_deref().filter(|&ladder| ladder != "CLASSIC") {
+        if let Some(ladder) =
+            first.price_ladder.as_deref().filter(|&ladder| ladder != "CLASSIC" && !first.has_fine_lines())
+        {
             return Some(format!("its prices are on the {ladder} ladder, only CLASSIC is supported"));
         }
         if self.definitions.is_none() && self.off_ladder {

@@ -106,7 +106,7 @@ fn listing(naive: &Cell, real: &Real, id: MarketId) -> Result<(), Violation> {
         bet_delay_ms: market.delay_ms(),
         each_way: naive.each_way(id, false),
         quotes: market.live.iter().map(|runner| (*runner, naive.quote(market, *runner))).collect(),
-        removed: Standing::of(market).removed.into_iter().map(|(runner, _)| runner).collect(),
+        removed: market.definition.runners.iter().map(|r| r.id).filter(|id| market.factors.contains_key(id)).collect(),
     };
     let is = real.odds(naive.stamp, id);
     ensure!(is.as_ref() == Some(&must), "Reference", "the odds are {is:?} and must be {must:?}");

@@ -63,6 +63,7 @@ fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<()
         "null" => value.is_null(),
         "boolean" => value.is_boolean(),
         "integer" => value.is_i64() || value.is_u64(),
+        "number" => value.is_number(),
         "string" => value.is_string(),
         "array" => value.is_array(),
         "object" => value.is_object(),

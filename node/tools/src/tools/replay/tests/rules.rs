@@ -294,11 +294,11 @@ fn a_handicap_market_has_a_book_for_each_line_and_the_score_of_its_statuses() {
         let runners = runners.map(|((id, hc), status)| format!(r#"{{"id":{id},"hc":{hc},"status":"{status}"}}"#));
         let runners = runners.collect::<Vec<_>>().join(",");
         format!(
-            r#"{{"id":"1.1","marketDefinition":{{"status":"{status}","bettingType":"ASIAN_HANDICAP_DOUBLE_LINE","numberOfWinners":0,"runners":[{runners}]}},"rc":[{offers}]}}"#
+            r#"{{"id":"1.1","marketDefinition":{{"status":"{status}","bettingType":"ASIAN_HANDICAP_DOUBLE_LINE","numberOfWinners":0,"priceLadderDefinition":{{"type":"FINEST"}},"runners":[{runners}]}},"rc":[{offers}]}}"#
         )
     };
-    // In one book, these would cross.
-    let offers = r#"{"id":7,"hc":-1,"atb":[[3,10]]},{"id":7,"atl":[[2,10]]}"#;
+    // In one book, these would cross. The first two make one level.
+    let offers = r#"{"id":7,"hc":-1,"atb":[[3,10],[3.04,5]]},{"id":7,"atl":[[2,10]]}"#;
     let lines = Lines::default().change(&change("OPEN", ["ACTIVE"; 4], offers));
     let (report, exchange) = lines.change(&change("CLOSED", ["REMOVED", "REMOVED", "WINNER", "LOSER"], "")).replay();
     assert_eq!((report.counts.reproduced, report.orders, report.fills), (2, 2, 0), "{:?}", report.notes);
