@@ -2,7 +2,10 @@
 
 use stakehold_actors::{
     api::{Access, CancelOrder, Kind, OrdersPage, Request, Retry, RoutingKey, WhichOrder},
-    domain::{batch::Amendments, types::Reference},
+    domain::{
+        batch::Amendments,
+        types::{EventId, Reference},
+    },
 };
 
 use crate::golden::{ACCOUNT, MARKET, ORDER, api::requests, commands::definition, samples::amendments};
@@ -75,8 +78,9 @@ fn every_request_has_the_expected_spec() {
             "list accounts" => (Cluster, Operator, Read, Idempotent, 1, None),
             "put event" => (event, Operator, Write, Idempotent, 1, Some("event-1")),
             "update market" => (market, Operator, Write, Idempotent, 1, Some("update-1")),
-            "match" => (event, Operator, Write, Idempotent, 1, Some("s")),
-            "get event" | "get match" => (event, AnyAccount, Read, Idempotent, 1, None),
+            "match" => (Event(EventId(42)), Operator, Write, Idempotent, 1, Some("s")),
+            "get match" => (Event(EventId(42)), AnyAccount, Read, Idempotent, 1, None),
+            "get event" => (event, AnyAccount, Read, Idempotent, 1, None),
             "list events" | "find markets" => (Cluster, AnyAccount, Read, Idempotent, 10, None),
             "get market state" | "depth" | "starting prices" => (market, AnyAccount, Read, Idempotent, 1, None),
             "get order" => (Cluster, owner, Read, Idempotent, 1, None),
