@@ -30,6 +30,7 @@ use crate::domain::{
     command::OrderKey,
     containers::paging::Paged,
     listing::{
+        browse::{Browse, Browsed},
         catalogue::{MarketRow, MarketState, MarketUpdate},
         events::Event,
         filters::{EventFilter, MarketFilter},
@@ -433,6 +434,8 @@ pub enum Request {
         event: EventId,
     },
     Match(Box<MatchCall>),
+    /// Returns [`Response::Browsed`].
+    Browse(Box<Browse>),
 }
 
 impl Request {
@@ -526,6 +529,7 @@ pub enum Response {
     Payments(Paged<PaymentView, PaymentKey>),
     DelayRules(DelayRules),
     Match(Box<MatchView>),
+    Browsed(Box<Browsed>),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

@@ -60,6 +60,15 @@ tests:
       - {expr: *case_alerts, eval_time: 24h30m, exp_samples: [{labels: '{alertname="CasesWait"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 25h30m, exp_samples: [{labels: '{alertname="ManyHolds"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 27h, exp_samples: []}
+  - name: a feed goes silent once, and a node restarts later
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_feed_expiries_total{instance="n1",cell="c0"}', values: 0x19 1x19 0x2 1x30}
+      - {series: 'stakehold_feed_expiries_total{instance="n2",cell="c0"}', values: 0x19 1x60}
+    promql_expr_test:
+      - {expr: &feed_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="FeedWentSilent"})', eval_time: 15m, exp_samples: []}
+      - {expr: *feed_alerts, eval_time: 25m, exp_samples: [{labels: '{alertname="FeedWentSilent"}', value: 1}]}
+      - {expr: *feed_alerts, eval_time: 45m, exp_samples: []}
   - name: a witness is down for ten minutes
     interval: 1m
     input_series:

@@ -83,6 +83,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} Raft groups would stop with one zone or region. `stakehold ctl cluster moves` names them."
+      - alert: FeedWentSilent
+        expr: sum(max by (cell) (stakehold_feed_expiries_total) - max by (cell) (stakehold_feed_expiries_total offset 10m)) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "A feed's heartbeat expired, which suspends its events in play. `stakehold ctl acts` names them."
       - alert: CasesWait
         expr: sum(max by (cell) (stakehold_cases_open)) > 0
         for: 24h

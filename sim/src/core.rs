@@ -9,6 +9,7 @@ mod approvals;
 mod catalogue;
 mod clients;
 mod delays;
+mod feeds;
 mod lines;
 mod logins;
 mod matches;
@@ -150,6 +151,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
     if run.has_products && watch == Watch::All {
         logins::episode(seed)
             .and_then(|()| approvals::episode(seed))
+            .and_then(|()| feeds::episode(seed))
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }

@@ -57,6 +57,7 @@ impl Guards {
             R::Status
             | R::ListMarkets
             | R::FindMarkets { .. }
+            | R::Browse(_)
             | R::GetMarket { .. }
             | R::GetMarketState { .. }
             | R::GetEvent { .. }

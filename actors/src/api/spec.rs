@@ -150,7 +150,7 @@ impl Request {
                 (Event(event.event), Operator, Write, Idempotent, Some(reference), 1)
             }
             Self::GetEvent { event } => (Event(event), AnyAccount, Read, Idempotent, None, 1),
-            Self::ListEvents { .. } | Self::FindMarkets { .. } => {
+            Self::ListEvents { .. } | Self::FindMarkets { .. } | Self::Browse(_) => {
                 (Cluster, AnyAccount, Read, Idempotent, None, HEAVY_COST)
             }
             Self::PlaceWith { account, market, ref reference, ref orders, .. } => {
@@ -259,6 +259,7 @@ impl Request {
             | Self::ListEvents { .. }
             | Self::GetMarketState { .. }
             | Self::FindMarkets { .. }
+            | Self::Browse(_)
             | Self::GetOrder { .. }
             | Self::MarketOrders { .. }
             | Self::ClearedMarkets { .. }

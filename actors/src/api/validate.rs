@@ -41,6 +41,7 @@ impl Request {
             Self::PlaceWith { orders, .. } => orders.iter().try_for_each(|(_, refs)| refs.validate()),
             Self::ListEvents { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
             Self::FindMarkets { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
+            Self::Browse(query) => query.validate(),
             Self::ClearedMarkets { limit, .. } => within("limit", *limit, 1..=ROWS_MAX),
             Self::Payment(PaymentRequest::List(query)) => within("limit", query.limit, 1..=ROWS_MAX),
             Self::MarketOrders { page, .. } => within("limit", page.limit, 1..=PAGE_MAX),

@@ -22,6 +22,7 @@ mod approvals;
 mod archive;
 mod audit;
 mod batch;
+mod browse;
 mod cancel;
 mod cases;
 mod cash_out;
@@ -50,6 +51,7 @@ mod protection;
 mod recovery;
 mod refusals;
 mod scores;
+mod service_keys;
 mod settle;
 mod snapshot;
 mod sportsbook;
@@ -448,6 +450,7 @@ impl Cell {
             Deadline::Ticket(ticket) => self.ticket_due(ctx, ticket),
             Deadline::TicketStep => self.ticket_step(ctx),
             Deadline::Delay(market) => self.end_delays(ctx, market),
+            Deadline::Feed(key) => self.feed_expired(ctx, key),
         }
     }
 

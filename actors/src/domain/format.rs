@@ -143,5 +143,9 @@ pub const LINES: u16 = 12;
 #[doc(hidden)]
 pub const MATCHES: u16 = 12;
 
+/// A cell knows [service keys](super::oversight::admin::ServiceKey) and the heartbeats of feeds.
+#[doc(hidden)]
+pub const SERVICE_KEYS: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

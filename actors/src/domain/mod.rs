@@ -43,3 +43,5 @@ pub(crate) mod trading;
 pub mod types;
 
 pub use self::compat::*;
+#[doc(hidden)]
+pub use self::listing::browse;

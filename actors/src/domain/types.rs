@@ -519,7 +519,7 @@ impl Refusal {
             }
             Refusal::UnknownApproval => "There is no such approval; list the approvals to see which there are.",
             Refusal::ApprovalDecided => "This proposal has already been decided or has expired.",
-            Refusal::OwnProposal => "Another person must approve what you proposed or requested.",
+            Refusal::OwnProposal => "Another person must approve what you or your key proposed or requested.",
             Refusal::TooManyApprovals => "Too many proposals wait for approval; try again when some are decided.",
             Refusal::ApprovalPending => "A result or non-runner of this market waits for approval; decide that first.",
             Refusal::UnknownStaff => "There is no such member of staff; list the staff to see who there is.",

@@ -199,6 +199,7 @@ impl Exchange {
             }
             Request::ListEvents { limit, .. } => Box::pin(fan_out.events(limit)).await?,
             Request::FindMarkets { limit, .. } => Box::pin(fan_out.market_rows(limit)).await?,
+            Request::Browse(ref query) => Box::pin(fan_out.browsed(query.limit)).await?,
             Request::ClearedMarkets { limit, .. } => Box::pin(fan_out.cleared_markets(limit)).await?,
             Request::GetOrder { order, .. } => {
                 let cell = order.cell().filter(|cell| *cell < self.router.cells.count());
@@ -685,6 +686,12 @@ impl Exchange {
         let count =
             |cell: &Cell| [cell.open_cases(), cell.holding_cases(now).count() as u64, cell.barred_accounts(now)];
         self.replicas.iter().map(|replica| (replica.id, replica.read(count))).collect()
+    }
+
+    /// In each local cell, the feeds' heartbeats that are armed and the number of expiries so far.
+    #[doc(hidden)]
+    pub fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::feed_counts))).collect()
     }
 
     /// The sportsbook's position in each local cell.

@@ -26,6 +26,8 @@ use crate::catalogue::{
 
 const ANN: Actor = Actor::Staff(StaffId(1));
 const BOB: Actor = Actor::Staff(StaffId(2));
+const MAKER: Actor = Actor::Staff(StaffId(123_456));
+const KEY: Actor = Actor::Staff(StaffId(123_456_007));
 
 /// A cell with four eyes on, and this value for both thresholds.
 fn office(format: u16, threshold: i64) -> Rig {
@@ -157,8 +159,8 @@ fn one_persons_deposits_add_up_over_accounts() {
 
 #[test]
 fn nobody_approves_a_withdrawal_that_they_requested() {
-    // The second and third are proposals first.
-    for (requester, amount) in [(ANN, 1_000), (ANN, 1_001), (Actor::Operator, 1_001)] {
+    // The larger ones are proposals first.
+    for (requester, amount) in [(ANN, 1_000), (KEY, 1_000), (ANN, 1_001), (Actor::Operator, 1_001)] {
         let mut rig = office(format::NEWEST, 1_000);
         let id = PaymentId { account: BACKER, random: 1 };
         let call = NewPayment {
@@ -175,7 +177,9 @@ fn nobody_approves_a_withdrawal_that_they_requested() {
         }
         let payment = rig.cell().payment_by_id(id).unwrap().number;
         let approve = || Command::Payment(PaymentCommand::Review { account: BACKER, payment, approves: true }.into());
-        assert_eq!(rig.by(requester, approve()), Verdict::Refused(Refusal::OwnProposal));
+        let person = if requester == KEY { MAKER } else { requester };
+        assert_eq!(rig.by(person, approve()), Verdict::Refused(Refusal::OwnProposal));
+        assert_eq!(rig.by(KEY, approve()), Verdict::Forbidden);
         assert_eq!(rig.cell().payment_steps(rig.now).count(), 0);
         assert_eq!(rig.by(BOB, approve()), Verdict::Done);
         assert_eq!(rig.cell().payment_steps(rig.now).count(), 1);
@@ -215,8 +219,8 @@ fn staff_give_away_neither_commission_nor_the_bankroll_alone() {
         BookCommand::SetOffer { market, offer: Some(offer) }
     };
     let epoch = rig.state(market).view.epoch;
-    let odds = FeedOdds { epoch, sequence: 1, prices: vec![(RunnerId(1), 100_000)], valid_until: DAY_MS };
-    let odds = BookCommand::SetOdds { market, odds };
+    let feed = FeedOdds { epoch, sequence: 1, prices: vec![(RunnerId(1), 100_000)], valid_until: DAY_MS };
+    let odds = BookCommand::SetOdds { market, odds: feed.clone() };
     for (actor, command, waits) in [
         (ANN, BookCommand::SetTerms(HouseTerms { bankroll: Minor(1), ..terms }), true),
         (ANN, BookCommand::SetTerms(HouseTerms { max_return: terms.max_return + Minor(1), ..terms }), true),
@@ -226,6 +230,8 @@ fn staff_give_away_neither_commission_nor_the_bankroll_alone() {
         (ANN, offer(6_001), true),
         (Actor::Operator, offer(6_001), false),
         (ANN, odds, true),
+        (KEY, BookCommand::SetOdds { market, odds: FeedOdds { sequence: 2, ..feed } }, false),
+        (KEY, offer(6_002), true),
         (ANN, BookCommand::SetOffer { market, offer: None }, false),
     ] {
         assert_eq!(rig.waits(actor, Command::Sportsbook(command.clone().into())).is_some(), waits, "{command:?}");

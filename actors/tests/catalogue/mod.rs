@@ -1,6 +1,7 @@
 //! The catalogue, order details, cleared markets, betting products and their journal records, on one pure cell.
 
 mod admin;
+mod browse;
 mod cases;
 mod cleared;
 mod filing;

@@ -10,7 +10,7 @@ use stakehold_actors::{
         cell::Cell,
         command::{Command, Fund},
         ledger_log::SaltSecret,
-        login::{Asker, Holder, LoginAction, LoginCommand},
+        login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand},
         options::{MarketOptions, NonRunners},
         sportsbook::BookCommand,
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
@@ -172,6 +172,15 @@ fn command_encoding_is_stable() {
         });
         let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
         lines.value("reopen log", &Command::Admin(Box::new(reopen)));
+        let (key, roles, hash) = (StaffId(1_000_001), Roles::ALL, Digest([3; 32]));
+        let grant = Grant { scopes: vec![], networks: vec![], expires: Some(9) };
+        for (name, command) in [
+            ("add service key", AdminCommand::AddServiceKey { key, name: "feed".into(), roles, hash, grant }),
+            ("revoke service key", AdminCommand::RevokeServiceKey { key }),
+            ("feed heartbeat", AdminCommand::FeedHeartbeat { cell: CellId(37), timeout_ms: 500 }),
+        ] {
+            lines.value(name, &Command::Admin(Box::new(command)));
+        }
     });
 }
 

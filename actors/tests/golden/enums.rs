@@ -155,6 +155,7 @@ fn stored_state_encoding_is_stable() {
             "ticket due": Deadline::Ticket(_) => Deadline::Ticket(TICKET),
             "ticket step": Deadline::TicketStep => Deadline::TicketStep,
             "firm delay": Deadline::Delay(_) => Deadline::Delay(MARKET),
+            "feed": Deadline::Feed(_) => Deadline::Feed(StaffId(1_000_001)),
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {

@@ -1,7 +1,10 @@
-//! Samples of a call on a match, and of its view.
+//! Samples of a call on a match and its view, and of a search and its answer.
 
 use stakehold_actors::domain::{
+    browse::{Browse, Browsed, Found, Group, Place},
+    events::Category,
     matches::{MatchAction, MatchCall, MatchMarket, MatchView, RuleKind, Scoreboard},
+    paging::Paged,
     types::{EventId, MarketStatus, Refusal},
 };
 
@@ -16,6 +19,29 @@ pub fn call() -> Box<MatchCall> {
         event: EventId(42),
         action: MatchAction::Score { report: board(), reference: reference("s") },
     })
+}
+
+const PLACE: Place = Place { time: 9, event: EventId(42), market: MARKET };
+
+pub fn browse() -> Box<Browse> {
+    Box::new(Browse {
+        sport: Some(1),
+        competition: Some(2),
+        event: Some(EventId(3)),
+        statuses: vec![MarketStatus::Open],
+        in_play: Some(false),
+        offered: true,
+        text: "a".into(),
+        per_event: false,
+        after: Some(PLACE),
+        limit: 5,
+    })
+}
+
+pub fn browsed() -> Box<Browsed> {
+    let found = Found { row: super::samples::row(), others: 2, score: board().live };
+    let group = Group { sport: Some(Category { id: 1, name: "s".into() }), competition: None, markets: 3 };
+    Box::new(Browsed { page: Paged { items: vec![found], next: Some(PLACE) }, groups: vec![group] })
 }
 
 pub fn view() -> Box<MatchView> {

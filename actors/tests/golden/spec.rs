@@ -81,7 +81,7 @@ fn every_request_has_the_expected_spec() {
             "match" => (Event(EventId(42)), Operator, Write, Idempotent, 1, Some("s")),
             "get match" => (Event(EventId(42)), AnyAccount, Read, Idempotent, 1, None),
             "get event" => (event, AnyAccount, Read, Idempotent, 1, None),
-            "list events" | "find markets" => (Cluster, AnyAccount, Read, Idempotent, 10, None),
+            "list events" | "find markets" | "browse" => (Cluster, AnyAccount, Read, Idempotent, 10, None),
             "get market state" | "depth" | "starting prices" => (market, AnyAccount, Read, Idempotent, 1, None),
             "get order" => (Cluster, owner, Read, Idempotent, 1, None),
             "market orders" => (market, Operator, Read, Idempotent, 3, None),

@@ -70,6 +70,10 @@ interface MarketSummary {
   event_details?: { name: string; sport: Category | null; competition: Category | null; venue: string | null };
 }
 
+type FoundMarket = MarketSummary & { others: number; score: { home: number; away: number } | null };
+type MarketGroup = { sport: Category | null; competition: Category | null; markets: number };
+type FoundMarkets = { markets: FoundMarket[]; next: string | null; groups: MarketGroup[] };
+
 interface Runner {
   runner: number;
   name: string;

@@ -5,7 +5,7 @@ import time
 
 from playwright.sync_api import expect
 
-from exchange import PASSWORD
+from exchange import PASSWORD, Exchange
 from screens import act, button, enrol_app, fact, go, sign_in, submit, tabs, take_secret
 
 TRADER_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Sportsbook", "Approvals", "Staff", "Exchange"]
@@ -92,3 +92,18 @@ def test_a_persons_roles_are_changed_and_the_person_is_disabled(cluster, visit):
     act(page, "Disable", "Disable")
     expect(page.locator(".heading")).to_contain_text("Disabled")
     assert not cluster.accepts(session.token)
+
+
+def test_a_service_key_is_made_named_in_the_acts_and_revoked(cluster, visit):
+    page = visit(cluster, "/operator/staff")
+    button(page, "New key").click()
+    page.get_by_role("checkbox", name="Trader").check()
+    submit(page, "Create key", {"Name": "scores"})
+    key = take_secret(page)
+    Exchange(cluster.urls, key).new_market(event=1, reference="by-key")
+    go(page, "/operator/acts")
+    expect(page.locator("tbody tr").first).to_contain_text("Key scores")
+    go(page, "/operator/staff")
+    act(page, "Revoke scores", "Revoke")
+    expect(page.get_by_label("Service keys").locator(".badge")).to_have_text("Revoked")
+    assert not cluster.accepts(key)

@@ -32,6 +32,9 @@ const HOUR_MS: u64 = 3_600_000;
 const THRESHOLD: i64 = 1_000;
 /// No withdrawal is refused for lack of money.
 const BALANCE: i64 = 1_000_000;
+const MAKER: Actor = Actor::Staff(StaffId(123_456));
+/// A service key that [`MAKER`] has made.
+const KEY: Actor = Actor::Staff(StaffId(123_456_001));
 
 /// A signed amount under a numbered reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,9 +115,10 @@ impl Model {
         let Some(proposal) = self.proposals.get_mut(&approval) else {
             return Answer::Refused(Refusal::UnknownApproval);
         };
-        let is_entitled = matches!(actor, Actor::Staff(_)) && roles.has(Role::Payments);
+        let is_entitled = matches!(actor, Actor::Staff(_)) && actor != KEY && roles.has(Role::Payments);
+        let is_own = actor == proposal.proposer || (actor, proposal.proposer) == (MAKER, KEY);
         let outcome = if approves { ActOutcome::Done } else { ActOutcome::Rejected };
-        match (is_entitled, actor == proposal.proposer, approves) {
+        match (is_entitled, is_own, approves) {
             (false, false, _) | (false, true, true) => Answer::Forbidden,
             (true, true, true) => Answer::Refused(Refusal::OwnProposal),
             _ if *proposal.end.get_or_insert((outcome, Some(actor))) != (outcome, Some(actor)) => {
@@ -134,7 +138,7 @@ fn approval_id(number: u64) -> ApprovalId {
     ApprovalId(number * 1024 + u64::from(CELL.0))
 }
 
-fn by(actor: Actor, command: Command) -> Command {
+pub(super) fn by(actor: Actor, command: Command) -> Command {
     Command::By(Box::new(Attributed { actor, reason: String::new(), command }))
 }
 
@@ -204,7 +208,7 @@ pub(super) fn episode(seed: u64) -> Result<(), Violation> {
             world.item(CELL, now, Item::Deliver(delivery.expect("checked above")));
             model.four_eyes = true;
         }
-        let actor = [Actor::Operator, Actor::Staff(StaffId(1)), Actor::Staff(StaffId(2))][rng.below(3) as usize];
+        let actor = *rng.pick(&[Actor::Operator, Actor::Staff(StaffId(1)), MAKER, KEY]);
         let (command, must) = if rng.percent(60) {
             let reference = (step / 3).saturating_sub(rng.below(6));
             let dice = (rng::of(seed, &[reference]) % 10) as usize;

@@ -19,11 +19,22 @@ impl Cell {
     pub(super) fn attributed(&mut self, ctx: &mut ApplyContext<'_>, given: Attributed) -> Result<Verdict, Refusal> {
         let deed = Deed::in_format(&given.command, self.format);
         let mut deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
+        if let Command::Admin(command) = &given.command {
+            match **command {
+                _ if command.is_about_service_keys() && self.format < format::SERVICE_KEYS => {
+                    return Err(Refusal::WrongState);
+                }
+                AdminCommand::FeedHeartbeat { timeout_ms, .. } => {
+                    return self.feed_heartbeat(ctx.stamp, given.actor, timeout_ms);
+                }
+                _ => {}
+            }
+        }
         // A retry gets the stored verdict, and is no further act.
         if deed.key().is_some_and(|key| self.lookup_call(key, ANY_CONTENT) != Known::New) {
             return self.dispatch(given.command, ctx);
         }
-        if self.has_lost_admin_role(&given) || self.relaxes_for_customer(&given) {
+        if self.has_lost_admin_role(&given) || self.relaxes_for_customer(&given) || approves_with_key(&given) {
             return Ok(Verdict::Forbidden);
         }
         if let Command::Admin(command) = &given.command
@@ -42,12 +53,18 @@ impl Cell {
             }
             return self.propose(ctx, given, deed, role);
         }
+        let event = if let Command::Match { call, .. } = &given.command { Some(call.event) } else { None };
         let verdict = self.perform(ctx, given.actor, given.command);
         if let Some(scrutiny) = scrutiny.filter(|_| verdict.is_ok()) {
             self.count_solo(ctx.stamp, given.actor, scrutiny);
         }
         if let Ok(Verdict::MarketCreated(market)) = verdict {
             deed.market = Some(market);
+        }
+        if let Some(key) = given.actor.service_key().filter(|_| verdict.is_ok())
+            && let Some(event) = event.or_else(|| Some(self.market(deed.market?)?.definition().event))
+        {
+            self.note_feeder(key, event);
         }
         // A customer's own commands are attributed only so that the policy applies to them.
         if !matches!(given.actor, Actor::Account(_)) {
@@ -108,7 +125,7 @@ impl Cell {
         let Command::Payment(command) = command else { return false };
         let PaymentCommand::Review { payment, approves: true, .. } = **command else { return false };
         self.admin.policy.four_eyes
-            && self.admin.requesters.get(&payment) == Some(&actor)
+            && self.admin.requesters.get(&payment).is_some_and(|requester| actor.stands_behind(*requester))
             && self.payments.get(payment).is_some_and(|payment| payment.status() == PaymentStatus::AwaitingApproval)
     }
 
@@ -122,6 +139,11 @@ impl Cell {
         self.record(act.key.at, &Record::Act(Box::new(act.clone())));
         Arc::make_mut(&mut self.admin.acts).push(act);
     }
+}
+
+fn approves_with_key(given: &Attributed) -> bool {
+    let Command::Payment(command) = &given.command else { return false };
+    given.actor.service_key().is_some() && matches!(**command, PaymentCommand::Review { approves: true, .. })
 }
 
 pub(super) fn payment_of(command: &Command) -> Option<(AccountId, Direction, Minor)> {

@@ -29,7 +29,7 @@ impl Cell {
                 if self.admin.staff.contains_key(&staff) {
                     return Err(Refusal::StaffExists);
                 }
-                if self.admin.staff.len() >= STAFF_MAX {
+                if self.people().count() >= STAFF_MAX {
                     return Err(Refusal::TooManyStaff);
                 }
                 self.logins.reset(ctx.stamp, Holder::Staff(staff), user.clone(), code);
@@ -39,6 +39,10 @@ impl Cell {
             AdminCommand::DisableStaff { staff } => {
                 self.set_roles(staff, Roles::NONE)?;
                 self.logins.disable(Holder::Staff(staff));
+                self.revoke_keys_of(staff);
+            }
+            AdminCommand::Reset { holder: Holder::Staff(key), .. } if key.maker().is_some() => {
+                return Err(Refusal::UnknownStaff);
             }
             AdminCommand::Reset { holder, user, code } => {
                 self.require_holder(holder)?;
@@ -56,19 +60,29 @@ impl Cell {
             AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy)?,
             AdminCommand::ReviewCase { case, review } => self.review_case(ctx.stamp, case, review)?,
             AdminCommand::ReopenLog { epoch, .. } => self.reopen_log(epoch)?,
-            AdminCommand::Note(_) => {}
+            AdminCommand::AddServiceKey { key, name, roles, hash, grant } => {
+                self.add_service_key(ctx.stamp, key, name, roles, (hash, grant))?;
+            }
+            AdminCommand::RevokeServiceKey { key } => self.revoke_service_key(key)?,
+            AdminCommand::Note(_) | AdminCommand::FeedHeartbeat { .. } => {}
         }
         Ok(())
     }
 
     fn set_roles(&mut self, staff: StaffId, roles: Roles) -> Result<(), Refusal> {
-        Arc::make_mut(&mut self.admin.staff).get_mut(&staff).ok_or(Refusal::UnknownStaff)?.roles = roles;
+        let person = Arc::make_mut(&mut self.admin.staff).get_mut(&staff).filter(|_| staff.maker().is_none());
+        person.ok_or(Refusal::UnknownStaff)?.roles = roles;
         Ok(())
     }
 
-    /// The roles that are in effect: none without a second factor.
+    fn people(&self) -> impl Iterator<Item = (&StaffId, &Staff)> {
+        self.admin.staff.iter().filter(|(id, _)| id.maker().is_none())
+    }
+
+    /// The roles that are in effect: none for a person without a second factor.
     pub(super) fn roles_of(&self, staff: StaffId) -> Roles {
-        let member = self.admin.staff.get(&staff).filter(|_| self.logins.has_factor(Holder::Staff(staff)));
+        let is_trusted = staff.maker().is_some() || self.logins.has_factor(Holder::Staff(staff));
+        let member = self.admin.staff.get(&staff).filter(|_| is_trusted);
         member.map_or(Roles::NONE, |member| member.roles)
     }
 
@@ -122,8 +136,9 @@ impl Cell {
                     let (has_password, has_factor) = (login.has_password, !login.factors.is_empty());
                     StaffView { id: *id, staff: staff.clone(), has_password, has_factor }
                 };
-                AdminOutcome::Staff(self.admin.staff.iter().map(view).collect())
+                AdminOutcome::Staff(self.people().map(view).collect())
             }
+            AdminQuery::ServiceKeys => AdminOutcome::ServiceKeys(self.service_keys()),
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

@@ -72,7 +72,7 @@ impl Cell {
         }
     }
 
-    /// Some rules bind only people. Programs such as feeds use the operator's token, which can bet for any account.
+    /// Some rules do not bind the operator's token, which can bet for any account.
     fn supervised_staff(&self, actor: Actor) -> Option<StaffId> {
         let Actor::Staff(staff) = actor else { return None };
         (self.format >= format::OVERSIGHT_SAFEGUARDS).then_some(staff)
@@ -96,7 +96,7 @@ impl Cell {
                 self.at_stake_in(*market)
             }
             Command::Match { call, .. } => self.scrutiny_of_match(call),
-            Command::Sportsbook(command) if is_staff => self.scrutiny_of_book(command),
+            Command::Sportsbook(command) if is_staff => self.scrutiny_of_book(actor, command),
             Command::SetDiscount { account, discount_bp, .. } if is_staff => {
                 (*discount_bp > self.wallets.get(*account)?.discount_bp).then_some(Scrutiny::Always(Role::Payments))
             }
@@ -105,13 +105,14 @@ impl Cell {
                 self.wallets.get(*account).and(change.validate().ok()).map(|()| Scrutiny::Always(Role::Risk))
             }
             Command::Admin(command) => match **command {
-                // Restricting an account must not wait.
+                // Restricting an account or revoking a key must not wait.
                 AdminCommand::SetStanding { account, standing } => {
                     command.role().filter(|_| self.admin.standing(account).is_relaxed_by(standing))
                 }
                 AdminCommand::ReviewCase { case, ref review } => command
                     .role()
                     .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
+                AdminCommand::RevokeServiceKey { .. } => None,
                 _ => command.role(),
             }
             .map(Scrutiny::Always),
@@ -176,7 +177,7 @@ impl Cell {
     }
 
     /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
-    fn scrutiny_of_book(&self, command: &BookCommand) -> Option<Scrutiny> {
+    fn scrutiny_of_book(&self, actor: Actor, command: &BookCommand) -> Option<Scrutiny> {
         let within_limits = |market, offer: &Offer| {
             offer.validate().ok()?;
             let winners = self.market(market)?.most_winners();
@@ -184,6 +185,8 @@ impl Cell {
         };
         match command {
             BookCommand::SetOffer { market, offer } => within_limits(*market, offer.as_ref()?),
+            // The old odds would stay on offer during the wait.
+            BookCommand::SetOdds { .. } if actor.service_key().is_some() => None,
             BookCommand::SetOdds { market, .. } => within_limits(*market, &self.offer(*market)?.offer?),
             BookCommand::SetTerms(new) => {
                 let old = self.house_terms();
@@ -266,17 +269,18 @@ impl Cell {
         let Decision { approval: id, actor, roles, approves, reason } = given;
         let approval = self.admin.approvals.get(id).ok_or(Refusal::UnknownApproval)?;
         let has_role = match actor {
+            _ if actor.service_key().is_some() => false,
             // Only the cell of the staff has such approvals, and its roles are current.
             Actor::Staff(staff) if approval.role == Role::Admin => self.roles_of(staff).has(Role::Admin),
             Actor::Staff(_) => roles.has(approval.role),
             Actor::Operator | Actor::Account(_) => false,
         };
-        let withdraws_own = !approves && actor == approval.proposer;
+        let withdraws_own = !approves && actor.stands_behind(approval.proposer);
         let vetoes_own_case = !approves && approval.deed.staff.map(Actor::Staff) == Some(actor);
         if (!has_role || vetoes_own_case) && !withdraws_own {
             return Ok(Verdict::Forbidden);
         }
-        if approves && actor == approval.proposer {
+        if approves && actor.stands_behind(approval.proposer) {
             return Err(Refusal::OwnProposal);
         }
         if approval.is_pending() {

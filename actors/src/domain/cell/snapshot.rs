@@ -24,12 +24,14 @@
 //! logins                                               if bit 0
 //! administration                                       if bit 1
 //!   staff's totals, requesters of withdrawals          format 12
+//!   feeds' heartbeats, buckets of feeders              format 12
 //! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4
 //! sportsbook                                           if bit 5
 //! payments                                             if bit 6
 //!   marks, unplayed deposits                           format 12
+//! buckets of matches                                   if bit 7
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they

@@ -45,6 +45,11 @@ impl Event {
         }
     }
 
+    /// What a search for text looks at.
+    pub(in crate::domain) fn names(&self) -> impl Iterator<Item = &String> {
+        self.competition.iter().map(|competition| &competition.name).chain(&self.venue).chain([&self.name])
+    }
+
     /// # Errors
     /// The first field that breaks a [limit](validation).
     pub fn validate(&self) -> Result<(), InvalidField> {

@@ -67,7 +67,7 @@ impl EventFilter {
             && has_category(&self.competitions, &event.competition)
             && has_label(&self.countries, event.country.as_deref().unwrap_or_default())
             && self.open_date.contains(event.open_date)
-            && has_text(&self.text, names(event))
+            && has_text(&self.text, event.names())
     }
 }
 
@@ -90,7 +90,7 @@ impl MarketFilter {
             && any(&self.statuses, |status| *status == summary.status)
             && self.in_play.is_none_or(|in_play| in_play == summary.in_play)
             && self.market_time.contains(row.market_time)
-            && has_text(&self.text, names(event).chain([&summary.name, &summary.event_name]))
+            && has_text(&self.text, event.names().chain([&summary.name, &summary.event_name]))
     }
 }
 
@@ -120,8 +120,4 @@ fn has_label(labels: &[String], label: &str) -> bool {
 fn has_text<'a>(text: &Option<String>, mut names: impl Iterator<Item = &'a String>) -> bool {
     let text = text.as_ref().map(|text| text.trim().to_lowercase());
     text.is_none_or(|text| names.any(|name| name.to_lowercase().contains(&text)))
-}
-
-fn names(event: &Event) -> impl Iterator<Item = &String> {
-    event.competition.iter().map(|competition| &competition.name).chain(&event.venue).chain([&event.name])
 }

@@ -1,8 +1,9 @@
 //! What describes events and markets.
 //!
 //! - [`events`], [`catalogue`]: their descriptions. [`options`]: a market's settings.
-//! - [`filters`]: searches. [`validation`]: checks of text, times and counts.
+//! - [`filters`], [`browse`]: searches. [`validation`]: checks of text, times and counts.
 
+pub mod browse;
 pub mod catalogue;
 pub mod events;
 pub mod filters;

@@ -51,12 +51,16 @@ impl Market {
         }
     }
 
+    pub(crate) fn market_time(&self) -> Option<u64> {
+        self.extension.listing.catalogue.market_time.or(self.definition.start)
+    }
+
     pub(crate) fn row(&self, event: Event) -> MarketRow {
         let Listing { catalogue, settled_at, .. } = &*self.extension.listing;
         MarketRow {
             summary: self.summary(),
             event,
-            market_time: catalogue.market_time.or(self.definition.start),
+            market_time: self.market_time(),
             start: self.definition.start,
             betting_type: catalogue.betting_type,
             ladder_type: catalogue.ladder_type,

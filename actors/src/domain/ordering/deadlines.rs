@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    oversight::admin::ApprovalId,
+    oversight::admin::{ApprovalId, StaffId},
     retries::references::Key,
     sportsbook::TicketId,
     types::{AccountId, MarketId},
@@ -45,6 +45,8 @@ pub enum Deadline {
     TicketStep,
     /// Firm delays in this market end.
     Delay(MarketId),
+    /// The heartbeat of this service key expires, which suspends its events in play.
+    Feed(StaffId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     domain::{
         command::{Command, Verdict},
-        format::ADMIN,
+        format::{ADMIN, SERVICE_KEYS},
         oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
@@ -49,8 +49,12 @@ impl Direct for AdminRequest {
         match self {
             Self::Read(..) => Repeat::Read,
             Self::Decide(_) | Self::OpenCase { .. } => Repeat::Idempotent,
-            Self::Change { command, .. } if matches!(**command, AdminCommand::Note(_)) => Repeat::Idempotent,
-            Self::Change { .. } => Repeat::Never,
+            Self::Change { command, .. } => match **command {
+                AdminCommand::Note(_) | AdminCommand::RevokeServiceKey { .. } | AdminCommand::FeedHeartbeat { .. } => {
+                    Repeat::Idempotent
+                }
+                _ => Repeat::Never,
+            },
         }
     }
 
@@ -70,6 +74,9 @@ impl Direct for AdminRequest {
                 return Ok(leader.replica.read(|cell| cell.query_admin(query)));
             }
             Self::Change { actor, reason, command } => {
+                if command.is_about_service_keys() {
+                    formats::require(&leader.replica, SERVICE_KEYS, "A service key").await?;
+                }
                 attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),
@@ -77,6 +84,7 @@ impl Direct for AdminRequest {
         };
         match leader.wallet_command(COMMON_ACTOR, command).await? {
             Verdict::Decided(approval) => Ok(AdminOutcome::Decided(approval)),
+            Verdict::Heartbeat { expired_at } => Ok(AdminOutcome::FeedHeartbeat(expired_at)),
             Verdict::Case(case) => Ok(AdminOutcome::Cases(vec![*case])),
             verdict => verdicts::plain(verdict).map(|_| AdminOutcome::Done),
         }

@@ -272,6 +272,7 @@ async fn serve_command(
         | R::ListEvents { .. }
         | R::GetMarketState { .. }
         | R::FindMarkets { .. }
+        | R::Browse(_)
         | R::GetOrder { .. }
         | R::MarketOrders { .. }
         | R::ClearedMarkets { .. }

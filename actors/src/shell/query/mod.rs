@@ -180,6 +180,7 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::FindMarkets { ref filter, after, limit } => {
             Response::MarketRows(cell.find_markets(filter, after, limit))
         }
+        Request::Browse(ref query) => Response::Browsed(Box::new(cell.browse(query))),
         Request::GetMarketState { market } => Response::MarketState(Box::new(known(market)?.state())),
         Request::Position { account, market } => Response::Position(known(market)?.position(account)),
         Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),

@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use super::fan_out::FanOut;
 use crate::{
     api::{ApiError, Response},
-    domain::{containers::paging::Paged, money::payments::PaymentView},
+    domain::{containers::paging::Paged, listing::browse::Browsed, money::payments::PaymentView},
     shell::router::call::LocalHandler,
 };
 
@@ -20,6 +20,11 @@ impl<H: LocalHandler> FanOut<'_, H> {
     pub async fn market_rows(self, limit: u32) -> Result<Response, ApiError> {
         let pages = self.pages(|response| if let Response::MarketRows(page) = response { Some(page) } else { None });
         Ok(Response::MarketRows(Paged::merge(pages.await?, limit, |row| row.summary.market, identity)))
+    }
+
+    pub async fn browsed(self, limit: u32) -> Result<Response, ApiError> {
+        let parts = self.pages(|response| if let Response::Browsed(part) = response { Some(*part) } else { None });
+        Ok(Response::Browsed(Box::new(Browsed::merge(parts.await?, limit))))
     }
 
     pub async fn cleared_markets(self, limit: u32) -> Result<Response, ApiError> {

@@ -208,6 +208,18 @@ pub fn outgoing(request: Request) -> Outgoing {
             .each("after", after)
             .with("limit", limit)
             .get(decode::market_rows),
+        R::Browse(query) => Url::new("/v1/catalogue/markets")
+            .with("text", query.text)
+            .each("sport", query.sport)
+            .each("competition", query.competition)
+            .each("event", query.event)
+            .each("statuses", query.statuses.iter().map(word))
+            .each("in_play", query.in_play)
+            .with("offered", query.offered)
+            .with("per_event", query.per_event)
+            .each("cursor", query.after.map(crate::protocol::json::browse::cursor))
+            .with("limit", query.limit)
+            .get(decode::browsed),
         R::GetOrder { account, order } => {
             Url::new(format!("/v1/orders/{order}")).each("account", account).get(decode::order_detail)
         }

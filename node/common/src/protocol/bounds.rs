@@ -82,6 +82,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::ListEvents { .. }
         | Request::GetMarketState { .. }
         | Request::FindMarkets { .. }
+        | Request::Browse(_)
         | Request::ReplaceWith { .. }
         | Request::GetOrder { .. }
         | Request::MarketOrders { .. }
@@ -120,7 +121,8 @@ fn count(orders: usize) -> Result<(), String> {
 }
 
 /// The cell enforces this bound too, but its refusal does not give the range.
-fn heartbeat(timeout_ms: u64) -> Result<(), String> {
+#[doc(hidden)]
+pub fn heartbeat(timeout_ms: u64) -> Result<(), String> {
     if timeout_ms == 0 || (MIN_HEARTBEAT_MS..=MAX_HEARTBEAT_MS).contains(&timeout_ms) {
         Ok(())
     } else {

@@ -69,7 +69,7 @@ function holdState({ hold, held, hold_lapses, status }) {
   return hold && status === "OPEN" ? "None, unless confirmed" : "None";
 }
 
-/** @param {Case} found @param {StaffMember[]} staff */
+/** @param {Case} found @param {StaffName[]} staff */
 function factsCard(found, staff) {
   const { related, reviewer, reviewed, note } = found;
   return card("Case", [
@@ -90,7 +90,7 @@ export function caseScreen(root, signal, [id]) {
   function done() {
     view.refresh();
   }
-  /** @returns {Promise<[Case, StaffMember[], { approvals: Approval[] }]>} */
+  /** @returns {Promise<[Case, StaffName[], { approvals: Approval[] }]>} */
   const load = () => Promise.all([get(`/cases/${id}`), readStaff(), get("/approvals", { limit: APPROVALS_MAX })]);
   const view = resource(signal, load, ([found, staff, { approvals }]) => {
     const waiting = approvals.find(({ deed }) =>

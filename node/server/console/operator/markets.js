@@ -6,8 +6,9 @@ import { dateTime, money } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { every } from "../core/tasks.js";
 import { searchCard } from "../ui/controls.js";
-import { badge, button, heading, link, statusBadge } from "../ui/parts.js";
-import { pagedResource } from "../ui/resource.js";
+import { Finder } from "../ui/finder.js";
+import { badge, button, chip, heading, link, statusBadge } from "../ui/parts.js";
+import { pagedResource, resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { openNewMarket } from "./new-market.js";
 
@@ -20,14 +21,13 @@ const FILTERS = {
   "In play": { statuses: "OPEN,SUSPENDED", in_play: true },
   Suspended: { statuses: "SUSPENDED" },
   Closed: { statuses: "CLOSED" },
-  All: { include_final: true },
 };
 
 /** @param {MarketSummary} market */
 export const stateBadge = (market) => (market.finalised ? badge("Final") : statusBadge(market));
 
-/** @param {MarketSummary[]} rows */
-function marketTable(rows) {
+/** @param {MarketSummary[]} rows @param {Finder} [finder] */
+function marketTable(rows, finder) {
   return table({
     label: "Markets", rows, key: ({ market }) => market, none: "No market matches.",
     columns: [
@@ -36,6 +36,7 @@ function marketTable(rows) {
         return link([event && [h("b", "", event), " · "], name], `#/operator/markets/${market}`);
       }, "anywhere"],
       ["Sport", (market) => market.event_details?.sport?.name ?? "–", "wide"],
+      ["Event", (event) => (finder ? chip(event.event, false, () => finder.choose({ event })) : event.event), "wide"],
       ["Start", ({ market_time }) => (market_time ? dateTime(market_time) : "–"), "wide"],
       ["Status", stateBadge],
       ["Matched", ({ matched }) => money(matched), "num"],
@@ -44,10 +45,13 @@ function marketTable(rows) {
   });
 }
 
-/** @param {AbortSignal} signal @param {string} text @param {string} filter */
-function list(signal, text, filter) {
+/**
+ * Includes the final markets, by number.
+ * @param {AbortSignal} signal @param {string} text
+ */
+function history(signal, text) {
   const view = pagedResource(signal, async (after) => {
-    const { markets, next } = await get("/markets", { ...FILTERS[filter], text, after, limit: PAGE_ROWS });
+    const { markets, next } = await get("/markets", { include_final: true, text, after, limit: PAGE_ROWS });
     return { rows: markets, next };
   }, marketTable);
   every(signal, POLL_MS, view.refresh);
@@ -57,6 +61,16 @@ function list(signal, text, filter) {
 /** @type {ConsoleScreen} */
 export function manageMarketsScreen(root, signal) {
   const create = may("runMarkets") && button("New market", () => openNewMarket(), { class: "button primary" });
+  const finder = new Finder();
+  /** @param {AbortSignal} shown @param {string} text @param {string} filter */
+  function list(shown, text, filter) {
+    if (filter === "All") return history(shown, text);
+    Object.assign(finder.choice, { text, cursors: [] });
+    const view = resource(shown, () => finder.load({ ...FILTERS[filter], limit: PAGE_ROWS }), (found) =>
+      [h("div", "stack pad", finder.picker(found)), marketTable(found.markets, finder), finder.pager(found)], POLL_MS);
+    finder.onchange = view.refresh;
+    return view.element;
+  }
   root.append(heading("Markets", create && "Choose a market to run or settle it.", create),
-    searchCard(signal, "Search markets", Object.keys(FILTERS), list));
+    searchCard(signal, "Search markets", [...Object.keys(FILTERS), "All"], list));
 }

@@ -17,25 +17,37 @@ const SCOPES = {
   withdraw: "Takes money out",
 };
 
+/**
+ * The fields of a new key, around the choice of what it may do.
+ * @param {Child} rights
+ */
+export function grantFields(rights) {
+  const [name, networks, expiry] = [nameInput(), nameInput(), h("input", { type: "datetime-local" })];
+  return {
+    body: [
+      field("Name", name),
+      rights,
+      field("Networks", networks, "Up to 16, such as 192.0.2.0/24, 198.51.100.7. Empty allows all."),
+      field("Expires", expiry, "Never, if empty."),
+    ],
+    read: () => ({
+      name: requiredText(name, "name"), networks: networks.value.match(/[^\s,;]+/g) ?? [],
+      expires: expiry.value ? new Date(expiry.value).getTime() : null,
+    }),
+  };
+}
+
 /** @param {Holder} holder */
 function openApiKey({ path, isOwn, refresh }) {
-  const [name, networks, expiry] = [nameInput(), nameInput(), h("input", { type: "datetime-local" })];
   const scopes = checkboxes("Scopes", SCOPES, ["read"]);
+  const grant = grantFields(scopes.element);
   openForm({
     title: "New API key",
     action: "Create key",
     explained: !isOwn,
-    body: [
-      field("Name", name),
-      scopes.element,
-      field("Networks", networks, "Up to 16, such as 192.0.2.0/24, 198.51.100.7. Empty allows all."),
-      field("Expires", expiry, "Never, if empty."),
-    ],
+    body: grant.body,
     async submit(_, options) {
-      const key = {
-        name: requiredText(name, "name"), scopes: scopes.read(), networks: networks.value.match(/[^\s,;]+/g) ?? [],
-        expires: expiry.value ? new Date(expiry.value).getTime() : null,
-      };
+      const key = { ...grant.read(), scopes: scopes.read() };
       if (!key.scopes.length) throw new Error("Choose at least one scope.");
       const { token } = await send("POST", `${path}/keys`, key, options);
       const use = "A program sends it as its bearer token.";
@@ -62,18 +74,18 @@ function openApplicationKey({ path, isOwn, refresh }) {
   });
 }
 
-/** @param {Holder} holder @param {LoginKey} key */
-const openRevocation = ({ path, isOwn, refresh }, { key, name }) => openForm({
+/** @param {string} path @param {string} name @param {boolean} explained @param {() => void} done */
+export const openRevocation = (path, name, explained, done) => openForm({
   title: "Revoke the key",
   action: "Revoke",
   danger: true,
-  explained: !isOwn,
+  explained,
   body: h("p", "anywhere", `Programs that use ${name} lose access within five seconds.`),
-  submit: (_, options) => send("DELETE", `${path}/keys/${key}`, undefined, options).then(refresh),
+  submit: (_, options) => send("DELETE", path, undefined, options).then(done),
 });
 
-/** @param {LoginKey} key */
-function expiryOf({ expires }) {
+/** @param {{ expires: number | null }} key */
+export function expiryOf({ expires }) {
   if (expires == null) return "Never";
   return expires > Date.now() ? dateTime(expires) : badge("Expired", "warn");
 }
@@ -88,8 +100,9 @@ export function keysCard(holder, { has_password, keys }) {
         ? [scopes.map(word).join(", "), h("small", "muted anywhere", networks.join(", ") || "Any network")]
         : word(kind))],
       ["Expires", expiryOf],
-      ["", (key) => holder.mayRevoke
-        && button("Revoke", () => openRevocation(holder, key), { "aria-label": `Revoke ${key.name}` }), "num"],
+      ["", ({ key, name }) => holder.mayRevoke && button("Revoke",
+        () => openRevocation(`${holder.path}/keys/${key}`, name, !holder.isOwn, holder.refresh),
+        { "aria-label": `Revoke ${name}` }), "num"],
     ],
   }), (holder.isOwn || may("operate")) && [
     button("New API key", () => openApiKey(holder)),

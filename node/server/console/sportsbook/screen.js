@@ -1,44 +1,46 @@
 // The markets that the sportsbook offers, with their prices, beside the ticket slip.
 
-import { getPages } from "../core/api.js";
+import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { count, odds, startTime } from "../core/format.js";
+import { odds, startTime } from "../core/format.js";
 import { changed, store, watch } from "../core/store.js";
-import { button, card, empty, loading, notice, statusBadge } from "../ui/parts.js";
+import { Finder } from "../ui/finder.js";
+import { button, card, empty, loading, statusBadge } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
-import { isPicked, toggle } from "./draft.js";
+import { draft, isPicked, toggle } from "./draft.js";
 import { eachWayText, marketOf, runnerName } from "./names.js";
 import { ticketSlip } from "./slip.js";
 import { sportsbookHeading } from "./tickets.js";
 
 const POLL_MS = 2000;
 const LIST_AGE_MS = 15000;
-const PAGES_MAX = 5;
 const PAGE_ROWS = 20;
 
 /** @typedef {MarketSummary & { odds: Odds }} Offered */
 
-/** @param {MarketSummary} market */
-const timeOf = (market) => market.market_time ?? Number.MAX_SAFE_INTEGER;
+const finder = new Finder();
 
-/** Reads the odds at each call, and the markets' names and times when an epoch has changed or they are old. */
+/** Reads the odds at each call, and the page of markets when the choice or an epoch has changed, or it is old. */
 function offeredMarkets() {
-  let list = { rows: /** @type {MarketSummary[]} */ ([]), more: false, epochs: "", at: 0 };
+  /** @type {{ found: FoundMarkets, state: string, at: number } | undefined} */
+  let list;
   return async () => {
-    const all = await getPages("/sportsbook/odds", "markets", { limit: 200 }, PAGES_MAX);
-    /** @type {Map<number, Odds>} */
-    const prices = new Map(all.rows.map((row) => [row.market, row]));
-    const epochs = String(all.rows.map(({ market, epoch, status }) => [market, epoch, status]));
-    if (epochs !== list.epochs || Date.now() > list.at + LIST_AGE_MS) {
-      const query = { statuses: "open,suspended", limit: 200 };
-      list = { ...(await getPages("/markets", "markets", query, PAGES_MAX)), epochs, at: Date.now() };
+    /** @type {{ markets: Odds[], next?: number }} */
+    const first = await get("/sportsbook/odds", { limit: 200 });
+    const state = JSON.stringify([finder.choice, first.markets.map(({ market, epoch }) => [market, epoch])]);
+    if (state !== list?.state || Date.now() > list.at + LIST_AGE_MS) {
+      const found = await finder.load({ statuses: "open,suspended", offered: true, limit: PAGE_ROWS });
+      list = { found, state, at: Date.now() };
     }
-    const rows = list.rows.flatMap((market) => {
+    const { found } = list;
+    const prices = new Map(first.markets.map((row) => [row.market, row]));
+    const missing = [...found.markets, ...draft.legs].filter(({ market }) => first.next && !prices.has(market));
+    await Promise.all(missing.map(async ({ market }) => prices.set(market, await get(`/markets/${market}/odds`))));
+    const rows = found.markets.flatMap((market) => {
       const known = prices.get(market.market);
       return known ? [{ ...market, status: known.status, odds: known }] : [];
     });
-    rows.sort((a, b) => Number(a.in_play) - Number(b.in_play) || timeOf(a) - timeOf(b) || a.market - b.market);
-    return { prices, rows, more: all.more || list.more };
+    return { prices, rows, found };
   };
 }
 
@@ -46,7 +48,6 @@ function offeredMarkets() {
 export function sportsbookScreen(root, signal) {
   /** @type {Map<number, Odds> | null} `null` before the first read and after a failed one. */
   let prices = null;
-  let page = 0;
   const [read, slip] = [offeredMarkets(), ticketSlip(signal, () => prices)];
   async function load() {
     try {
@@ -60,31 +61,20 @@ export function sportsbookScreen(root, signal) {
       changed();
     }
   }
-  /** @param {number} to */
-  function turn(to) {
-    page = to;
-    list.redraw();
-  }
-  const list = resource(signal, load, ({ rows, more }) => {
-    const lastPage = Math.max(Math.ceil(rows.length / PAGE_ROWS) - 1, 0);
-    page = Math.min(page, lastPage);
-    const shown = rows.slice(page * PAGE_ROWS, (page + 1) * PAGE_ROWS);
-    return [
-      section("Coming up", shown.filter((row) => !row.in_play), prices !== null),
-      section("In play", shown.filter((row) => row.in_play), prices !== null),
-      !shown.length && h("div", "card", empty("No market is on offer.")),
-      more && notice(`Only the first ${count(PAGES_MAX * 200)} markets were read.`),
-      lastPage > 0 && h("div", "row end",
-        button("Previous", () => turn(page - 1), { disabled: page === 0 }),
-        button("Next", () => turn(page + 1), { disabled: page === lastPage })),
-    ];
-  }, POLL_MS);
+  const list = resource(signal, load, ({ rows, found }) => [
+    finder.picker(found, finder.inPlayChip()),
+    section("Coming up", rows.filter((row) => !row.in_play), prices !== null),
+    section("In play", rows.filter((row) => row.in_play), prices !== null),
+    !rows.length && h("div", "card", empty("No market is on offer.")),
+    finder.pager(found),
+  ], POLL_MS);
+  finder.onchange = list.refresh;
   list.element.onkeydown = (event) => {
     if (event.key.toLowerCase() !== "s" || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     slip.focus();
   };
-  root.append(sportsbookHeading(), h("div", "sportsbook", list.element, slip.element));
+  root.append(sportsbookHeading("", finder.searchBox()), h("div", "sportsbook", list.element, slip.element));
   watch(signal, list.redraw);
 }
 

@@ -19,9 +19,9 @@ const TONES = { WON: "good", DEAD_HEAT: "good", LOST: "bad", VOID: "" };
 /** From this id on, a runner has a handicap. */
 const FIRST_LINE_RUNNER = 1e10;
 
-/** @param {string} [current] The view's path below `/sportsbook`. */
-export function sportsbookHeading(current = "") {
-  return heading("Sportsbook", "Fixed odds against the house, without commission.",
+/** @param {string} [current] The view's path below `/sportsbook`. @param {Child} [search] */
+export function sportsbookHeading(current = "", search = null) {
+  return heading("Sportsbook", "Fixed odds against the house, without commission.", search,
     h("nav", { class: "tabs", "aria-label": "Sportsbook" },
       VIEWS.map(([name, path]) => link(name, `#/sportsbook${path}`, path === current))));
 }

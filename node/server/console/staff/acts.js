@@ -12,7 +12,7 @@ import { actorName, describe, gapWarning, readStaff, verdict } from "./deeds.js"
 
 const PAGE_ROWS = 50;
 
-/** @param {Act[]} rows @param {StaffMember[]} staff */
+/** @param {Act[]} rows @param {StaffName[]} staff */
 function actTable(rows, staff) {
   return table({
     label: "Acts", rows, key: ({ cell, number }) => `${cell} ${number}`, none: "No act matches.",
@@ -48,7 +48,7 @@ export function actsScreen(root, signal, [subject, id]) {
   });
   const results = h("div");
   function search() {
-    let [staff, complete] = [/** @type {StaffMember[]} */ ([]), true];
+    let [staff, complete] = [/** @type {StaffName[]} */ ([]), true];
     results.replaceChildren(pagedResource(signal, async (cursor) => {
       const query = { staff: person.value, account: numberIn(account, "account"), market: numberIn(market, "market") };
       const page = await get("/acts", { ...query, cursor, limit: PAGE_ROWS });

@@ -24,7 +24,7 @@ function legend({ event_name, name, matched, runners }) {
     ". Runners: ", runners.map((runner) => `${runner.runner} ${runner.name}`).join(", "), ".");
 }
 
-/** @param {"Approve" | "Reject" | "Retract"} verb @param {Approval} row @param {StaffMember[]} staff
+/** @param {"Approve" | "Reject" | "Retract"} verb @param {Approval} row @param {StaffName[]} staff
  * @param {() => void} done */
 async function openDecision(verb, row, staff, done) {
   const approves = verb === "Approve";
@@ -49,7 +49,7 @@ async function openDecision(verb, row, staff, done) {
   });
 }
 
-/** @param {Approval} row @param {StaffMember[]} staff @param {() => void} done */
+/** @param {Approval} row @param {StaffName[]} staff @param {() => void} done */
 function decisions(row, staff, done) {
   const { proposer, deed, role, due, runs_unopposed } = row;
   const isOwn = proposer.kind === "staff" ? proposer.staff === store.me.staff
@@ -66,7 +66,7 @@ function decisions(row, staff, done) {
   ];
 }
 
-/** @param {string} label @param {string} none @param {Approval[]} rows @param {StaffMember[]} staff
+/** @param {string} label @param {string} none @param {Approval[]} rows @param {StaffName[]} staff
  * @param {() => void} done */
 function approvalCard(label, none, rows, staff, done) {
   return card(label, h("div", "approvals", table({

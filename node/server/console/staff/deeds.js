@@ -14,15 +14,21 @@ const ACTIONS = {
   request_return: "Request return from self-exclusion", reopen_log: "Reopen ledger log",
   set_sportsbook: "Set the sportsbook's terms", set_offer: "Offer at fixed odds", end_offer: "End fixed-odds offer",
   set_odds: "Feed fixed odds", put_match: "Create match", score: "Report score",
+  feed_silent: "Suspend for a silent feed",
 };
 
 /**
  * Empty while the cell of the staff is down. The other cells' records then show numbers instead of names.
- * @returns {Promise<StaffMember[]>}
+ * @returns {Promise<StaffName[]>}
  */
-export const readStaff = () => get("/staff").then(({ staff }) => staff, () => []);
+export async function readStaff() {
+  /** @type {[{ staff?: StaffMember[] }, { keys?: ServiceKey[] }]} */
+  const [{ staff = [] }, { keys = [] }] =
+    await Promise.all([get("/staff").catch(() => ({})), get("/service-keys").catch(() => ({}))]);
+  return [...staff, ...keys.map(({ key, name }) => ({ staff: key, name: `Key ${name}` }))];
+}
 
-/** @param {number} id @param {StaffMember[]} staff */
+/** @param {number} id @param {StaffName[]} staff */
 const staffName = (id, staff) => staff.find((member) => member.staff === id)?.name ?? `Staff ${id}`;
 
 /** @param {number} id */
@@ -44,7 +50,7 @@ function detail({ action, detail: text }) {
   return id ? link(`Case ${id}`, `#/operator/cases/${id}`) : inUnits(text);
 }
 
-/** @param {Actor} actor @param {StaffMember[]} staff */
+/** @param {Actor} actor @param {StaffName[]} staff */
 export function actorName(actor, staff) {
   if (actor.kind === "staff") return staffName(actor.staff, staff);
   return actor.kind === "account" ? accountLink(actor.account) : "Operator";
@@ -52,13 +58,14 @@ export function actorName(actor, staff) {
 
 /**
  * @param {Outcome & { user?: string | null }} record `user` is the name that a proposal would create or reset.
- * @param {StaffMember[]} staff
+ * @param {StaffName[]} staff
  */
 export function describe({ deed, reason, user }, staff) {
   const parts = [
     deed.account != null && accountLink(deed.account),
     deed.market != null && marketLink(deed.market),
-    user ? `User ${user}` : deed.staff != null && staffName(deed.staff, staff),
+    user ? `${deed.action === "add_service_key" ? "Key" : "User"} ${user}`
+      : deed.staff != null && staffName(deed.staff, staff),
     detail(deed),
   ].filter(Boolean);
   return h("div", "deed",
@@ -67,7 +74,7 @@ export function describe({ deed, reason, user }, staff) {
     reason && h("small", "muted", `Reason: ${reason}`));
 }
 
-/** @param {Outcome} outcome @param {StaffMember[]} staff */
+/** @param {Outcome} outcome @param {StaffName[]} staff */
 export function verdict({ status, refusal, decider }, staff) {
   return [
     badge(word(status), TONES[status]),

@@ -9,6 +9,7 @@ import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { openInvitation } from "./forms.js";
 import { policyCard } from "./policy.js";
+import { serviceKeysCard } from "./service-keys.js";
 
 const POLL_MS = 5000;
 
@@ -45,5 +46,6 @@ export function staffScreen(root, signal) {
   root.append(
     heading("Staff", "A person's roles take effect once they have a second factor.",
       may("manageStaff") && button("Add a person", () => openInvitation(view.refresh), { class: "button primary" })),
-    h("div", "main-and-side", card("People", view.element), policyCard(signal)));
+    h("div", "main-and-side", h("div", "stack", card("People", view.element), serviceKeysCard(signal)),
+      policyCard(signal)));
 }

@@ -13,6 +13,18 @@ interface StaffMember {
   created: number;
 }
 
+type StaffName = Pick<StaffMember, "staff" | "name">;
+
+interface ServiceKey {
+  key: number;
+  name: string;
+  roles: Role[];
+  maker: Actor;
+  revoked: boolean;
+  networks: string[];
+  expires: number | null;
+}
+
 interface Deed extends Record<"account" | "market" | "staff" | "amount", number | null> {
   action: string;
   detail: string;

@@ -46,27 +46,32 @@ export function parsePercent(text, places, name) {
   return value;
 }
 
+/** @param {HTMLInputElement} input @param {() => void} act Runs when the typing pauses. */
+export function onTyping(input, act) {
+  let timer = 0;
+  input.oninput = () => {
+    clearTimeout(timer);
+    timer = setTimeout(act, TYPING_PAUSE_MS);
+  };
+}
+
 /**
  * A list below a search box and a choice of filters. Each change ends the list and builds another.
  * @param {AbortSignal} signal @param {string} label @param {string[]} filters
  * @param {(signal: AbortSignal, text: string, filter: string) => HTMLElement} list
  */
 export function searchCard(signal, label, filters, list) {
-  let [filter, current, timer] = [filters[0], new AbortController(), 0];
+  let [filter, current] = [filters[0], new AbortController()];
   const [chips, results] = [h("div", "row"), h("div")];
   const input = h("input", { type: "search", "aria-label": label, placeholder: label, maxlength: 100 });
   function search(chosen = filter) {
     if (signal.aborted) return;
-    clearTimeout(timer);
     current.abort();
     [filter, current] = [chosen, new AbortController()];
     patch(chips, filters.map((name) => chip(name, name === filter, () => search(name))));
     results.replaceChildren(list(current.signal, tidy(input.value), filter));
   }
-  input.oninput = () => {
-    clearTimeout(timer);
-    timer = setTimeout(() => search(), TYPING_PAUSE_MS);
-  };
+  onTyping(input, () => search());
   signal.addEventListener("abort", () => current.abort());
   search();
   return h("section", "card", h("div", "row spread pad finder", input, chips), results);

@@ -219,6 +219,7 @@ impl Fake {
             Request::ListEvents { .. } => Ok(Response::Events(samples::page(samples::event(), EventId(1)))),
             Request::GetMarketState { .. } => Ok(Response::MarketState(Box::new(samples::state()))),
             Request::FindMarkets { .. } => Ok(Response::MarketRows(samples::page(samples::row(), MARKET))),
+            Request::Browse(_) => Ok(Response::Browsed(Box::new(samples::browsed()))),
             Request::GetOrder { .. } => Ok(Response::OrderDetail(Box::new(samples::order()))),
             Request::MarketOrders { .. } => {
                 Ok(Response::OrderDetails(samples::page(samples::order(), order_view().order)))

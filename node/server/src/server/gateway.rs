@@ -126,6 +126,10 @@ impl Backend for Gateway {
         self.0.withheld_offers()
     }
 
+    fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.0.feed_counts()
+    }
+
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         self.0.house_totals()
     }

@@ -1,4 +1,4 @@
-//! Runs the `sh` blocks of the README and of the getting-started page, each page in one shell in an empty directory.
+//! Runs the `sh` blocks of the README and of the guides, each page in one shell in an empty directory.
 //!
 //! `cargo run --release --` stands for the built program, and other `cargo` lines are left out. A `stakehold dev`
 //! line starts the cluster in the background, on reserved ports that replace the default ones in later commands.
@@ -29,6 +29,13 @@ fn the_commands_of_getting_started_work() {
     for promised in [r#""matched":1000"#, "119.00"] {
         assert!(page.contains(promised) && output.contains(promised), "no {promised} in {output}");
     }
+}
+
+#[test]
+fn the_commands_of_a_traders_day_work() {
+    let page = fs::read_to_string(root().join("docs/traders-day.md")).unwrap();
+    let output = follow(&page);
+    assert!(page.contains("1045.00") && output.contains("1045.00") && output.contains("feed silent"), "{output}");
 }
 
 #[test]

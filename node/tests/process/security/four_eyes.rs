@@ -13,18 +13,18 @@ use crate::support::{
 };
 
 /// The path of the approval that the call waits for.
-async fn propose(caller: &Caller, method: &str, path: &str, body: Value) -> String {
+pub(super) async fn propose(caller: &Caller, method: &str, path: &str, body: Value) -> String {
     let (status, answer) = caller.send(method, path, &body).await;
     assert_eq!((status, &answer["error"]["code"]), (409, &json!("APPROVAL_REQUIRED")), "{answer}");
     format!("/v1/approvals/{}", answer["error"]["approval"])
 }
 
-async fn approve(caller: &Caller, approval: &str) -> String {
+pub(super) async fn approve(caller: &Caller, approval: &str) -> String {
     caller.code("POST", &format!("{approval}/approve"), json!({})).await
 }
 
 /// Two people with every role but `auditor`. The thresholds are 10,000.00 and 50.00.
-async fn with_policy(exchange: &Exchange) -> [Caller; 2] {
+pub(super) async fn with_policy(exchange: &Exchange) -> [Caller; 2] {
     let roles = ["admin", "trader", "payments", "support", "risk"];
     let turn_on =
         ["policy", "set", "--four-eyes", "on", "--payment-threshold", "10000.00", "--market-threshold", "50.00"];

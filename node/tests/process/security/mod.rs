@@ -5,3 +5,4 @@ mod four_eyes;
 mod logins;
 mod recovery;
 mod rights;
+mod service_keys;

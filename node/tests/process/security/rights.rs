@@ -27,7 +27,7 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator staff owner stranger read",
         "book feed market markets traded prices trades starting_prices catalogue_events catalogue_event events stream
-         issue_stream_ticket odds all_odds delay_rules match",
+         issue_stream_ticket odds all_odds delay_rules match browse_markets",
     ),
     (
         "operator owner trade",
@@ -55,6 +55,9 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner", "set_password add_key"),
     ("owner", "begin_enrolment confirm_enrolment remove_factor renew_recovery_codes"),
     ("operator staff", "cluster cluster_stats cluster_nodes forecast dev_nodes staff policy approvals reject"),
+    ("operator staff", "service_keys"),
+    ("operator admin", "add_service_key revoke_service_key"),
+    ("operator trader", "feed_heartbeat"),
     ("staff", "approve"),
     (
         "operator trader",
@@ -98,7 +101,14 @@ const ALLOWED: &[(&str, &str)] = &[
 const PUBLIC: &str = "log_in present_factor redeem_reset_code currency stripe_webhook generic_webhook log_status \
                       log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics openapi";
 
+/// What a service key with every role that it can have may not do.
+const FOR_PEOPLE: &str = "approve approve_withdrawal reset_login log_out set_limit time_out exclude";
+
 fn is_allowed(route: &str, caller: &str) -> bool {
+    if caller == "service key" {
+        return FOR_PEOPLE.split(' ').all(|name| name != route)
+            && ROLES[..5].iter().any(|role| is_allowed(route, role));
+    }
     let rows: Vec<_> =
         ALLOWED.iter().filter(|(_, routes)| routes.split_whitespace().any(|name| name == route)).collect();
     assert_eq!(rows.len(), 1, "{route} needs exactly one row");
@@ -148,6 +158,8 @@ fn body(route: &str) -> Value {
         "confirm_enrolment" | "staff_confirm_enrolment" => json!({"code": "wrong"}),
         "set_standing" => json!({"standing": "ACTIVE"}),
         "add_staff" => json!({"user": "admin", "roles": []}),
+        "add_service_key" => json!({"name": "feed", "roles": []}),
+        "feed_heartbeat" => json!({"timeout_ms": 0}),
         "set_roles" => json!({"roles": []}),
         "set_policy" => json!({"four_eyes": true, "payment_threshold": 0, "market_threshold": 0}),
         _ => json!({}),
@@ -194,6 +206,8 @@ async fn callers(exchange: &Exchange) -> Vec<(&'static str, Caller)> {
     for role in ROLES {
         callers.push((role, exchange.staff(role, &[role]).await));
     }
+    let key = exchange.operator.post("/v1/service-keys", json!({"name": "all", "roles": ROLES[..5]})).await;
+    callers.push(("service key", token.with_token(&key["token"])));
     callers.push(("newcomer", exchange.newcomer("newcomer", &ROLES).await));
     callers.extend([("token", token), ("operator", exchange.operator.clone())]);
     callers

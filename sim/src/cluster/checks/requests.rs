@@ -251,6 +251,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::ListEvents { .. }
         | Request::GetMarketState { .. }
         | Request::FindMarkets { .. }
+        | Request::Browse(_)
         | Request::GetOrder { .. }
         | Request::MarketOrders { .. }
         | Request::ClearedMarkets { .. }

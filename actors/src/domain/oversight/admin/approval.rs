@@ -101,6 +101,13 @@ impl Approval {
         self.deed.market.filter(|_| !matches!(self.command, Command::Sportsbook(_)))
     }
 
+    /// The name of the service key that the command would make.
+    #[doc(hidden)]
+    pub fn key_name(&self) -> Option<&str> {
+        let Command::Admin(command) = &self.command else { return None };
+        if let AdminCommand::AddServiceKey { name, .. } = &**command { Some(name) } else { None }
+    }
+
     /// The user name that the command would create or reset. Its deed has no names.
     pub fn user(&self) -> Option<&UserName> {
         let Command::Admin(command) = &self.command else { return None };

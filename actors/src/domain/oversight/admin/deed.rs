@@ -159,6 +159,9 @@ impl Deed {
                 let abandoned = abandoned.as_deref().unwrap_or("not known");
                 Self::new("reopen_log").with(format!("{cell}, epoch {epoch}, abandoned checkpoint: {abandoned}"))
             }
+            AdminCommand::AddServiceKey { key, roles, .. } => of_staff("add_service_key", key).with(roles.to_string()),
+            AdminCommand::RevokeServiceKey { key } => of_staff("revoke_service_key", key),
+            AdminCommand::FeedHeartbeat { .. } => Self::new("feed_heartbeat"),
             AdminCommand::Note(deed) => deed.clone(),
         }
     }

@@ -14,13 +14,16 @@ mod act;
 mod approval;
 mod deed;
 mod restrictions;
+mod service_keys;
 mod solo;
 mod staff;
 mod state;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, Cells, ids::kind};
+use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
+#[doc(hidden)]
+pub use self::service_keys::{SERVICE_KEYS_MAX, ServiceKey};
 pub use self::{
     act::{ACTS_KEPT, Act, ActKey, ActOutcome, ActQuery, REASON_CHARS_MAX, validate_reason},
     approval::{APPROVAL_MS, Approval, ApprovalId, Policy, UNOPPOSED_MS},
@@ -31,7 +34,7 @@ pub use self::{
 pub(in crate::domain) use self::{restrictions::Direction, solo::Movement, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
-    login::{Digest, Holder, UserName},
+    login::{Digest, Grant, Holder, UserName},
 };
 use crate::domain::{
     command::Command,
@@ -101,13 +104,32 @@ pub enum AdminCommand {
         /// The last known checkpoint of the old history, on one line.
         abandoned: Option<String>,
     },
+    /// `key` is one of [`StaffId::keys_of`] the actor.
+    #[doc(hidden)]
+    AddServiceKey {
+        key: StaffId,
+        name: String,
+        roles: Roles,
+        hash: Digest,
+        grant: Grant,
+    },
+    #[doc(hidden)]
+    RevokeServiceKey {
+        key: StaffId,
+    },
+    /// Arms or renews the heartbeat of the service key that gives it, or disarms it with 0. It is not recorded as an act.
+    #[doc(hidden)]
+    FeedHeartbeat {
+        cell: CellId,
+        timeout_ms: u64,
+    },
 }
 
 impl AdminCommand {
     pub fn cell(&self, cells: Cells) -> CellId {
         match self {
             Self::Reset { holder, .. } => holder.cell(cells),
-            Self::ReopenLog { cell, .. } => *cell,
+            Self::ReopenLog { cell, .. } | Self::FeedHeartbeat { cell, .. } => *cell,
             Self::SetStanding { account, .. } | Self::ReleaseHold { account } => {
                 cells.cell_of(kind::ACCOUNT, account.0)
             }
@@ -115,6 +137,8 @@ impl AdminCommand {
             Self::AddStaff { .. }
             | Self::SetRoles { .. }
             | Self::DisableStaff { .. }
+            | Self::AddServiceKey { .. }
+            | Self::RevokeServiceKey { .. }
             | Self::SetPolicy(_)
             | Self::Note(_) => HOME,
         }
@@ -128,11 +152,19 @@ impl AdminCommand {
             | Self::DisableStaff { .. }
             | Self::Reset { holder: Holder::Staff(_), .. }
             | Self::ReopenLog { .. }
+            | Self::AddServiceKey { .. }
+            | Self::RevokeServiceKey { .. }
             | Self::SetPolicy(_) => Some(Role::Admin),
+            Self::FeedHeartbeat { .. } => Some(Role::Trader),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
             Self::SetStanding { .. } | Self::ReleaseHold { .. } | Self::ReviewCase { .. } => Some(Role::Risk),
             Self::Note(_) => None,
         }
+    }
+
+    /// Whether the command needs [`format::SERVICE_KEYS`](crate::domain::format::SERVICE_KEYS).
+    pub(crate) fn is_about_service_keys(&self) -> bool {
+        matches!(self, Self::AddServiceKey { .. } | Self::RevokeServiceKey { .. } | Self::FeedHeartbeat { .. })
     }
 }
 
@@ -194,6 +226,8 @@ pub enum AdminQuery {
     /// The available balances of these accounts, which are the cell's own.
     #[doc(hidden)]
     Available(Vec<AccountId>),
+    #[doc(hidden)]
+    ServiceKeys,
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -219,6 +253,11 @@ pub enum AdminOutcome {
     Payouts(Paged<(AccountId, Minor), PayoutKey>),
     #[doc(hidden)]
     Available(Vec<Minor>),
+    #[doc(hidden)]
+    ServiceKeys(Vec<ServiceKey>),
+    /// For [`AdminCommand::FeedHeartbeat`]: when it last expired.
+    #[doc(hidden)]
+    FeedHeartbeat(Option<Stamp>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

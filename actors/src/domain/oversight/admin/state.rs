@@ -6,13 +6,13 @@ use stakehold_raft::{machine::Stamp, plain};
 
 use super::{
     Actor, Direction, Policy, Staff, StaffId, Standing, act::Acts, approval::Approvals, restrictions::Restrictions,
-    solo::SoloTotals,
+    service_keys::Heartbeats, solo::SoloTotals,
 };
 use crate::domain::{
     containers::buckets::Buckets,
     format::OVERSIGHT_SAFEGUARDS,
     money::payments::PaymentNumber,
-    types::{AccountId, Refusal},
+    types::{AccountId, EventId, Refusal},
 };
 
 /// Each part is copied on its first write after a freeze.
@@ -23,10 +23,13 @@ pub(in crate::domain) struct AdminState {
     pub approvals: Arc<Approvals>,
     pub acts: Arc<Acts>,
     pub accounts: Buckets<AccountId, Restrictions>,
-    /// This and the next are empty before [`OVERSIGHT_SAFEGUARDS`].
+    /// This and the following are empty before [`OVERSIGHT_SAFEGUARDS`].
     pub solo: Arc<SoloTotals>,
     /// Who requested each unfinished withdrawal, unless the customer did.
     pub requesters: Arc<BTreeMap<PaymentNumber, Actor>>,
+    pub heartbeats: Arc<Heartbeats>,
+    /// The service keys that have changed each event or its markets.
+    pub feeders: Buckets<EventId, Vec<StaffId>>,
 }
 
 impl AdminState {
@@ -49,17 +52,21 @@ impl AdminState {
         self.accounts.get_mut(&account).expect("inserted above")
     }
 
-    /// Staff, their totals and requesters come only with acts.
+    /// Staff, their totals, requesters and feeders come only with acts.
     pub fn is_empty(&self) -> bool {
-        self.acts.count() + self.approvals.count() + self.accounts.count() == 0 && self.policy == Policy::default()
+        self.acts.count() + self.approvals.count() + self.accounts.count() == 0
+            && self.policy == Policy::default()
+            && *self.heartbeats == Heartbeats::default()
     }
 
     pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
         let small = (&self.policy, &*self.staff, &*self.approvals, &*self.acts);
-        let safeguards = (format >= OVERSIGHT_SAFEGUARDS).then_some((&*self.solo, &*self.requesters));
+        let safeguards =
+            (format >= OVERSIGHT_SAFEGUARDS).then_some((&*self.solo, &*self.requesters, &*self.heartbeats));
         iter::once_with(move || plain::write(&small, Vec::new()))
             .chain(self.accounts.chunks())
             .chain(safeguards.into_iter().map(|parts| plain::write(&parts, Vec::new())))
+            .chain(safeguards.into_iter().flat_map(|_| self.feeders.chunks()))
     }
 
     pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
@@ -67,10 +74,12 @@ impl AdminState {
         *bytes = rest;
         let (staff, approvals, acts) = (Arc::new(staff), Arc::new(approvals), Arc::new(acts));
         let accounts = Buckets::read(bytes)?;
-        let (mut solo, mut requesters) = Default::default();
+        let (mut solo, mut requesters, mut heartbeats, mut feeders) = Default::default();
         if format >= OVERSIGHT_SAFEGUARDS {
-            ((solo, requesters), *bytes) = postcard::take_from_bytes(bytes)?;
+            ((solo, requesters, heartbeats), *bytes) = postcard::take_from_bytes(bytes)?;
+            feeders = Buckets::read(bytes)?;
         }
-        Ok(Self { policy, staff, approvals, acts, accounts, solo: Arc::new(solo), requesters: Arc::new(requesters) })
+        let (solo, requesters, heartbeats) = (Arc::new(solo), Arc::new(requesters), Arc::new(heartbeats));
+        Ok(Self { policy, staff, approvals, acts, accounts, solo, requesters, heartbeats, feeders })
     }
 }

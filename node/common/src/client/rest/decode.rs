@@ -125,6 +125,10 @@ pub fn market_rows(bytes: &[u8]) -> Result<Response, ClientError> {
     Ok(Response::MarketRows(Paged { items, next: page.next }))
 }
 
+pub fn browsed(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::Browsed(Box::new(whole(read::<crate::protocol::json::browse::FoundMarkets>(bytes)?.into_browsed())?)))
+}
+
 pub fn order_detail(bytes: &[u8]) -> Result<Response, ClientError> {
     Ok(Response::OrderDetail(Box::new(whole(read::<orders::Order>(bytes)?.into_detail())?)))
 }

@@ -140,7 +140,7 @@ pub struct Approval {
     pub proposer: ActActor,
     pub reason: String,
     pub deed: Deed,
-    /// The user name that the command would create or reset.
+    /// The user name that the command would create or reset, or the name of the service key that it would make.
     pub user: Option<String>,
     /// The role that may decide.
     #[schema(value_type = named::Role)]
@@ -161,7 +161,7 @@ impl From<admin::Approval> for Approval {
         Self {
             approval: approval.id.0,
             proposer: approval.proposer.into(),
-            user: approval.user().map(|user| user.as_str().into()),
+            user: approval.user().map(|user| user.as_str()).or(approval.key_name()).map(Into::into),
             reason: approval.reason,
             deed: approval.deed.into(),
             role: approval.role,

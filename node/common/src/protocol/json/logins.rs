@@ -64,9 +64,12 @@ impl From<Key> for LoginKey {
     fn from(Key { id, kind, name, created, grant, .. }: Key) -> Self {
         let (scopes, networks, expires) =
             grant.map(|grant| (grant.scopes, grant.networks, grant.expires)).unwrap_or_default();
-        let networks = networks.iter().map(|(address, length)| format!("{address}/{length}")).collect();
-        Self { key: id, kind, name, created, scopes, networks, expires }
+        Self { key: id, kind, name, created, scopes, networks: network_texts(&networks), expires }
     }
+}
+
+pub(super) fn network_texts(networks: &[(std::net::IpAddr, u8)]) -> Vec<String> {
+    networks.iter().map(|(address, length)| format!("{address}/{length}")).collect()
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -9,7 +9,7 @@
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`markets`], [`new_market`]: definitions and results.
 //! - [`catalogue`]: sporting events, and updates of markets.
-//! - [`market_list`]: lists of markets.
+//! - [`market_list`], [`browse`]: lists of markets.
 //! - [`market_data`]: depth, positions, price history and trades.
 //! - [`cleared`]: results in settled markets.
 //! - [`books`]: books and feed events.
@@ -41,6 +41,8 @@ pub mod acts;
 pub mod backup;
 pub mod batches;
 pub mod books;
+#[doc(hidden)]
+pub mod browse;
 pub mod cases;
 pub mod cash_out;
 pub mod catalogue;
@@ -257,6 +259,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Batch(Err(refused)) => bytes(&Problem::from(refused).body_at(refused.index, "")),
         R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
+        R::Browsed(found) => bytes(&browse::FoundMarkets::from(*found)),
         R::Match(view) => bytes(&matches::Match::from(*view)),
         R::DelayRules(rules) => bytes(&markets::MarketDelayRules::from(rules)),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),

@@ -1,13 +1,13 @@
-//! Staff and the four-eyes policy as JSON.
+//! Staff, service keys and the four-eyes policy as JSON.
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    admin::{Policy as ApiPolicy, Role, StaffView},
+    admin::{self, Policy as ApiPolicy, Role, StaffView},
     types::Minor,
 };
 use utoipa::ToSchema;
 
-use super::{mirror, named};
+use super::{acts::ActActor, logins::network_texts, mirror, named, time};
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct StaffList {
@@ -52,6 +52,76 @@ pub struct AddStaff {
 pub struct SetRoles {
     #[schema(value_type = Vec<named::Role>)]
     pub roles: Vec<Role>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ServiceKeys {
+    pub keys: Vec<ServiceKey>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ServiceKey {
+    /// Acts and approvals name it as the member of staff with this number.
+    pub key: u64,
+    pub name: String,
+    #[schema(value_type = Vec<named::Role>)]
+    pub roles: Vec<Role>,
+    pub maker: Option<ActActor>,
+    pub created: u64,
+    pub revoked: bool,
+    /// The networks that may use it. Empty allows all.
+    pub networks: Vec<String>,
+    pub expires: Option<u64>,
+}
+
+impl From<admin::ServiceKey> for ServiceKey {
+    fn from(admin::ServiceKey { key, name, roles, created, grant }: admin::ServiceKey) -> Self {
+        let (maker, revoked) = (key.maker().map(Into::into), grant.is_none());
+        let (networks, expires) =
+            grant.map(|grant| (network_texts(&grant.networks), grant.expires)).unwrap_or_default();
+        Self { key: key.0, name, roles: roles.list(), maker, created, revoked, networks, expires }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AddServiceKey {
+    #[schema(max_length = 100)]
+    pub name: String,
+    /// Any but `admin`.
+    #[schema(value_type = Vec<named::Role>)]
+    pub roles: Vec<Role>,
+    /// The addresses or networks that may use it. By default all may.
+    pub networks: Option<Vec<String>>,
+    #[serde(default, deserialize_with = "time::optional")]
+    #[schema(value_type = Option<named::Time>)]
+    pub expires: Option<u64>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AddedServiceKey {
+    pub key: u64,
+    /// The bearer token. It is shown only once.
+    pub token: String,
+    /// If set, the key works only after this approval.
+    pub approval: Option<u64>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FeedHeartbeat {
+    /// The key's events in play are suspended unless another heartbeat arrives within this many milliseconds: 500 to
+    /// 86,400,000 (one day). 0 disarms the heartbeat.
+    #[schema(example = 10_000, maximum = 86_400_000)]
+    pub timeout_ms: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FeedHeartbeatReport {
+    /// When the heartbeat last expired.
+    pub expired_at: Option<u64>,
+    /// False if a cell did not answer in time.
+    pub complete: bool,
 }
 
 mirror! {

@@ -3,6 +3,7 @@
 use stakehold_actors::{
     api::{Details, Response, payments::PaymentRequest},
     domain::{
+        browse::{Browsed, Found, Group, Place},
         cash_out::{CashedOut, Hedge, Quote},
         catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
         cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
@@ -213,6 +214,13 @@ pub fn payments(request: &PaymentRequest) -> Response {
         PaymentRequest::List(_) => Response::Payments(Paged { next: Some(payment.key()), items: vec![payment] }),
         _ => Response::Payment(Box::new(payment)),
     }
+}
+
+pub fn browsed() -> Browsed {
+    let found = Found { row: row(), others: 2, score: "2-1".parse().ok() };
+    let (next, Event { sport, competition, .. }) =
+        (Place { time: AT, event: EventId(1), market: MarketId(3) }, event());
+    Browsed { page: page(found, next), groups: vec![Group { sport, competition, markets: 4 }] }
 }
 
 pub fn match_view() -> MatchView {

@@ -1,10 +1,10 @@
-//! Handlers for staff, the policy, approvals, acts and restrictions on accounts.
+//! Handlers for staff, service keys, the policy, approvals, acts and restrictions on accounts.
 
 use stakehold_actors::{
     api::ApiError,
     domain::{
         admin::{ActQuery, AdminCommand, ApprovalId, Deed, Roles, StaffId},
-        login::Holder,
+        login::{Holder, Scope},
         paging::PAGE_MAX,
         types::{AccountId, MarketId},
     },
@@ -13,6 +13,7 @@ use stakehold_actors::{
 use super::{
     call,
     input::Input,
+    logins::grant,
     reply::Reply,
     routes::{Act, AdminRoute, BackupRoute, MemberRoute, Route, Special},
 };
@@ -25,7 +26,10 @@ use crate::{
             all,
             logins::{ResetCode, ResetLogin, SetStanding},
             members::ChangeMemberState,
-            staff::{AddStaff, Policy, SetRoles, StaffList},
+            staff::{
+                AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys,
+                SetRoles, StaffList,
+            },
         },
         problem::Problem,
     },
@@ -52,6 +56,21 @@ pub(super) async fn serve(
             let roles = roles.into_iter().collect();
             return Ok(code_reply(context.add_staff(&user, name.as_deref(), roles).await?));
         }
+        AdminRoute::ServiceKeys => {
+            return Ok(Reply::json(200, &ServiceKeys { keys: all(context.service_keys().await?) }));
+        }
+        AdminRoute::AddServiceKey => {
+            let AddServiceKey { name, roles, networks, expires } = input.json()?;
+            // Only its roles limit it.
+            let grant = grant(vec![Scope::Read, Scope::Trade, Scope::Withdraw], networks, expires)?;
+            let (key, token, approval) = context.add_service_key(&name, Roles::from_iter(roles), grant).await?;
+            return Ok(Reply::json(201, &AddedServiceKey { key: key.0, token, approval: approval.map(|id| id.0) }));
+        }
+        AdminRoute::FeedHeartbeat => {
+            let (expired_at, complete) = context.feed_heartbeat(input.json::<FeedHeartbeat>()?.timeout_ms).await?;
+            return Ok(Reply::json(200, &FeedHeartbeatReport { expired_at, complete }));
+        }
+        AdminRoute::RevokeServiceKey => AdminCommand::RevokeServiceKey { key: StaffId(input.number("key")?) },
         AdminRoute::Reset => {
             let (holder, user) = match input.holder()? {
                 holder @ Holder::Account(_) => (holder, input.json::<ResetLogin>()?.user),

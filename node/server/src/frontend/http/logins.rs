@@ -1,6 +1,6 @@
 //! Handlers for a login's password, second factors, sessions, keys and profile.
 
-use stakehold_actors::domain::login::Grant;
+use stakehold_actors::domain::login::{Grant, Scope};
 
 use super::{input::Input, reply::Reply, routes::LoginRoute, sign_in::second_factor};
 use crate::{
@@ -62,6 +62,14 @@ pub(super) async fn serve(
     })
 }
 
+pub(super) fn grant(scopes: Vec<Scope>, networks: Option<Vec<String>>, expires: Option<u64>) -> Result<Grant, Problem> {
+    let parse = |text: &String| access::network(text).map(|network| (network.addr(), network.prefix_len()));
+    let networks = networks.iter().flatten().map(parse).collect::<Option<_>>();
+    let networks =
+        networks.ok_or_else(|| Problem::invalid("`networks` lists addresses or networks, such as 192.0.2.0/24."))?;
+    Ok(Grant { scopes, networks, expires })
+}
+
 async fn add_key(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<AddedKey, Problem> {
     let (account, AddKey { name, app_key, certificate, scopes, networks, expires }) = (input.account()?, input.json()?);
     if scopes.is_none() && (networks.is_some() || expires.is_some()) {
@@ -78,11 +86,7 @@ async fn add_key(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<
             Ok(AddedKey { key: context.add_certificate(account, &name, &der).await?, app_key: None, token: None })
         }
         (None, None, Some(scopes)) => {
-            let parse = |text: &String| access::network(text).map(|network| (network.addr(), network.prefix_len()));
-            let networks = networks.iter().flatten().map(parse).collect::<Option<_>>();
-            let networks = networks
-                .ok_or_else(|| Problem::invalid("`networks` lists addresses or networks, such as 192.0.2.0/24."))?;
-            let (key, token) = context.add_api_key(account, &name, Grant { scopes, networks, expires }).await?;
+            let (key, token) = context.add_api_key(account, &name, grant(scopes, networks, expires)?).await?;
             Ok(AddedKey { key, app_key: None, token: Some(token) })
         }
         _ => Err(Problem::invalid("Give only one of `app_key`, `certificate` and `scopes`.")),

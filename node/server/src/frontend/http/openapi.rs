@@ -227,7 +227,8 @@ fn tag(path: &str) -> &'static str {
     let by_name = ["orders", "markets", "accounts", "catalogue", "staff"].into_iter().find(|tag| path.contains(tag));
     by_name.unwrap_or(match path.split('/').nth(2) {
         Some("login" | "logout" | "me") => "login",
-        Some("policy" | "approvals" | "acts") => "staff",
+        Some("policy" | "approvals" | "acts" | "service-keys" | "feed-heartbeat") => "staff",
+        Some("matches") => "markets",
         Some("log") => "log",
         _ => "cluster",
     })

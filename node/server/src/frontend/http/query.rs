@@ -32,7 +32,7 @@ impl Kind {
     pub fn of(name: &str) -> Self {
         match name {
             "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" | "cached"
-            | "caught_up" | "decided" | "final" => Self::Flag,
+            | "caught_up" | "decided" | "final" | "offered" | "per_event" => Self::Flag,
             "from" | "to" => Self::Time,
             "cursor" | "ticket" | "text" | "status" => Self::Text,
             "types" | "cells" | "markets" | "events" | "sports" | "competitions" | "countries" | "market_types"

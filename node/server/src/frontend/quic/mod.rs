@@ -371,6 +371,7 @@ fn bytes_of_list(response: &Response) -> usize {
         Response::Events(_)
         | Response::MarketState(_)
         | Response::MarketRows(_)
+        | Response::Browsed(_)
         | Response::Payments(_)
         | Response::OrderDetails(_)
         | Response::ClearedMarkets(_)

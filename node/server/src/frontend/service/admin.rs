@@ -200,7 +200,9 @@ impl RequestContext<'_> {
         self.api.backend.admin(AdminRequest::Change { actor, reason, command: Box::new(command.clone()) }).await?;
         match command {
             AdminCommand::SetPolicy(policy) => self.api.await_policy(policy).await,
-            AdminCommand::SetRoles { staff, .. } | AdminCommand::DisableStaff { staff } => {
+            AdminCommand::SetRoles { staff, .. }
+            | AdminCommand::DisableStaff { staff }
+            | AdminCommand::RevokeServiceKey { key: staff } => {
                 self.api.renew_lease(Holder::Staff(staff)).await;
             }
             AdminCommand::SetStanding { account, .. } => self.api.renew_lease(Holder::Account(account)).await,
@@ -209,6 +211,8 @@ impl RequestContext<'_> {
             | AdminCommand::ReleaseHold { .. }
             | AdminCommand::ReviewCase { .. }
             | AdminCommand::ReopenLog { .. }
+            | AdminCommand::AddServiceKey { .. }
+            | AdminCommand::FeedHeartbeat { .. }
             | AdminCommand::Note(_) => {}
         }
         Ok(())
@@ -216,6 +220,7 @@ impl RequestContext<'_> {
 
     pub async fn add_staff(&mut self, user: &str, name: Option<&str>, roles: Roles) -> Result<IssuedCode, CallError> {
         self.require_role(Roles::of(&[Role::Admin]))?;
+        self.caller().require_fresh(self.api)?;
         let user = UserName::new(user).map_err(ApiError::from)?;
         let name = name.map_or(user.as_str(), str::trim).to_owned();
         Staff::validate_name(&name).map_err(ApiError::from)?;
@@ -238,6 +243,7 @@ impl RequestContext<'_> {
     pub async fn reset_login(&mut self, holder: Holder, user: Option<&str>) -> Result<IssuedCode, CallError> {
         let role = if matches!(holder, Holder::Staff(_)) { Role::Admin } else { Role::Support };
         self.require_role(Roles::of(&[role]))?;
+        self.caller().require_fresh(self.api)?;
         let given = user.map(UserName::new).transpose().map_err(ApiError::from)?;
         let present = self.api.read_login(holder).await?.user;
         if given.is_some() && present.is_some() && given != present && self.require_operator().is_err() {
@@ -254,7 +260,6 @@ impl RequestContext<'_> {
         user: UserName,
         command: impl FnOnce(UserName, Digest) -> AdminCommand,
     ) -> Result<IssuedCode, CallError> {
-        self.caller().require_fresh(self.api)?;
         let asker = Asker::Admin { actor: self.principal().actor(), reason: String::new() };
         self.api.claim_name(holder, asker, &user).await?;
         let (code, hash) = tokens::generate(tokens::RESET_CODE, holder, &*self.api.entropy);

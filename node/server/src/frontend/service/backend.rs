@@ -133,6 +133,12 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// In each local cell, the feeds' heartbeats that are armed and the number of expiries so far.
+    #[doc(hidden)]
+    fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        Vec::new()
+    }
+
     /// The sportsbook's position in each local cell.
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         Vec::new()

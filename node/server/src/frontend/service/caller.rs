@@ -106,7 +106,11 @@ impl Caller {
         }
     }
 
+    /// A service key can do nothing that needs a person at the keyboard.
     pub(super) fn require_fresh(&self, api: &Api) -> Result<(), ApiError> {
+        if self.principal.actor().service_key().is_some() {
+            return Err(ApiError::Forbidden);
+        }
         let is_stale = self.fresh_until().is_some_and(|until| api.clock.now_ms() >= until);
         if is_stale { Err(ApiError::FreshLoginRequired) } else { Ok(()) }
     }

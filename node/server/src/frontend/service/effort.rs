@@ -69,6 +69,7 @@ impl Efforts {
             | Request::PageOrders { .. }
             | Request::ListEvents { .. }
             | Request::FindMarkets { .. }
+            | Request::Browse(_)
             | Request::MarketOrders { .. }
             | Request::ClearedMarkets { .. } => Some((account, &self.lists)),
             Request::PriceHistory { .. } | Request::Trades { .. } | Request::Depth { traded: true, .. } => {
@@ -217,6 +218,7 @@ fn lines(response: &Response) -> usize {
         Response::Markets(markets) => markets.len(),
         Response::Events(page) => page.items.len(),
         Response::MarketRows(page) => page.items.len(),
+        Response::Browsed(found) => found.page.items.len() + found.groups.len(),
         Response::ClearedMarkets(page) => page.items.len(),
         Response::OrderDetails(page) => page.items.iter().map(|order| 1 + order.fills.len()).sum(),
         Response::PriceHistory(runners) => runners.iter().map(|runner| 1 + runner.candles.len()).sum(),

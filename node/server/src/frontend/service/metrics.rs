@@ -315,7 +315,17 @@ impl Collector for Counts {
         sportsbook::encode(&mut to, &self.backend.house_totals())?;
         let integrity = self.backend.integrity_counts();
         let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
+        let feeds = self.backend.feed_counts();
+        to.family("feed_expiries", "Heartbeats of service keys that expired", MetricType::Counter, None, &|encoder| {
+            for (cell, (_, count)) in &feeds {
+                let labels = [("cell", cell.to_string())];
+                encoder.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(count, None)?;
+            }
+            Ok(())
+        })?;
+        let armed = feeds.iter().map(|(cell, (armed, _))| (*cell, *armed)).collect();
         for (name, help, counts) in [
+            ("feed_heartbeats", "Service keys whose heartbeat is armed", armed),
             ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
             ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),

@@ -52,6 +52,7 @@ pub(crate) mod membership;
 pub mod metrics;
 pub(crate) mod payments;
 pub mod request_id;
+mod service_keys;
 mod ticket;
 pub mod unread;
 pub(super) mod upload;

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use std::collections::BTreeMap;
+
 use clap::Args;
 use stakehold_actors::domain::types::{AccountId, MarketId, Minor};
 
@@ -10,7 +12,7 @@ use crate::{
     client::ClientError,
     protocol::json::{
         acts::{self, ActActor, ActStatus, Acts, Deed},
-        staff::{StaffList, StaffMember},
+        staff::{ServiceKeys, StaffList},
     },
 };
 
@@ -69,12 +71,15 @@ pub async fn run(session: &Session<'_>, args: ActsArgs) -> Result<Output, Client
     Ok(Output::with_body(show::page(&table, "acts", "--cursor", found.next.as_ref()) + warning, &found))
 }
 
-/// The staff's user names. Without them, numbers are shown.
-pub(super) struct Names(Vec<StaffMember>);
+/// The names of staff and service keys. Without them, numbers are shown.
+pub(super) struct Names(BTreeMap<u64, String>);
 
 impl Names {
     pub async fn read(session: &Session<'_>) -> Self {
-        Self(session.client.get::<StaffList>("/v1/staff").await.map(|list| list.staff).unwrap_or_default())
+        let people = session.client.get::<StaffList>("/v1/staff").await.into_iter().flat_map(|list| list.staff);
+        let keys = session.client.get::<ServiceKeys>("/v1/service-keys").await.into_iter().flat_map(|list| list.keys);
+        let keys = keys.map(|key| (key.key, format!("key {}", key.name)));
+        Self(people.map(|person| (person.staff, person.user)).chain(keys).collect())
     }
 
     pub fn of(&self, actor: ActActor) -> String {
@@ -82,8 +87,7 @@ impl Names {
             ActActor::Operator => "operator's token".into(),
             ActActor::Account { account } => format!("account {account}"),
             ActActor::Staff { staff } => {
-                let member = self.0.iter().find(|member| member.staff == staff);
-                member.map_or_else(|| format!("staff {staff}"), |member| show::name(&member.user))
+                self.0.get(&staff).map_or_else(|| format!("staff {staff}"), |name| show::name(name))
             }
         }
     }

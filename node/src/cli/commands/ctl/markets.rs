@@ -37,6 +37,9 @@ pub enum MarketsCommand {
     Create(Box<CreateArgs>),
     /// List all markets that are not final, or search page by page. --from and --to apply to the market time.
     List(Box<market_catalogue::ListArgs>),
+    /// Find markets by team or runner: those in play, and then by time.
+    #[command(after_help = "Example:\n  stakehold ctl markets find arsenal handicap")]
+    Find(super::browse::FindArgs),
     /// Change a market's names and times.
     Update(Box<market_catalogue::UpdateArgs>),
     #[command(flatten)]
@@ -303,6 +306,7 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
             let create = Request::create_market(args.definition()?, options, reference);
             if open { Request::OpenMarket { market: view(session, create).await?.summary.market } } else { create }
         }
+        MarketsCommand::Find(args) => return super::browse::run(session, args).await,
         MarketsCommand::List(args) => return market_catalogue::list(session, *args).await,
         MarketsCommand::Update(args) => {
             check_start(args.start)?;

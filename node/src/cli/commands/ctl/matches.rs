@@ -52,7 +52,7 @@ pub enum MatchesCommand {
 
 #[derive(Debug, Args)]
 pub struct Event {
-    /// The event's number; `catalogue list --text TEAM` finds it.
+    /// The event's number; `markets find TEAM --per-event` shows it.
     event: u64,
 }
 

@@ -1,7 +1,7 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
 //! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`nodes`], [`events`], [`forecast`]: the commands.
-//! - [`sign_in`], [`factors`], [`sessions`], [`keys`], [`staff`], [`approvals`], [`acts`], [`standing`]: logins and
+//! - [`sign_in`], [`factors`], [`sessions`], [`keys`], [`staff`], [`service_keys`], [`approvals`], [`acts`], [`standing`]: logins and
 //!   administration. [`secrets`]: reads passwords and codes.
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
@@ -21,6 +21,7 @@ mod acts;
 mod approvals;
 mod backup;
 mod book;
+mod browse;
 mod cases;
 mod cash_out;
 mod catalogue;
@@ -51,6 +52,7 @@ mod payments;
 mod protection;
 mod secrets;
 mod selection;
+mod service_keys;
 mod sessions;
 pub(super) mod show;
 mod sign_in;
@@ -103,7 +105,7 @@ const GROUPS: &groups::Groups = &[
     ("Markets", &["markets", "matches", "fixtures", "catalogue", "sportsbook", "hook"]),
     ("Accounts and money", &["accounts", "payments", "ledger"]),
     ("Logins", &["login", "logout", "whoami", "factors", "sessions", "keys"]),
-    ("Staff and oversight", &["staff", "policy", "approvals", "acts", "cases", "events", "log"]),
+    ("Staff and oversight", &["staff", "service-keys", "policy", "approvals", "acts", "cases", "events", "log"]),
     ("Cluster", &["cluster", "nodes", "forecast"]),
 ];
 
@@ -221,6 +223,9 @@ pub enum CtlCommand {
     /// Staff and their roles.
     #[command(subcommand)]
     Staff(staff::StaffCommand),
+    /// Keys that give programs staff roles.
+    #[command(subcommand)]
+    ServiceKeys(service_keys::ServiceKeysCommand),
     /// The four-eyes policy.
     #[command(subcommand)]
     Policy(approvals::PolicyCommand),
@@ -369,6 +374,7 @@ impl<'a> Session<'a> {
             CtlCommand::Factors(command) => factors::run(self, command).await,
             CtlCommand::Sessions(command) => sessions::run(self, command).await,
             CtlCommand::Keys(command) => keys::run(self, command).await,
+            CtlCommand::ServiceKeys(command) => service_keys::run(self, command).await,
             CtlCommand::Staff(command) => staff::run(self, command).await,
             CtlCommand::Policy(command) => approvals::run_policy(self, command).await,
             CtlCommand::Approvals(command) => approvals::run(self, command).await,
@@ -442,7 +448,7 @@ pub(crate) async fn learn_decimals(CtlLine(args, _): &CtlLine, has_amount: bool)
         C::Nodes(_) | C::Forecast(_) | C::Catalogue(_) | C::Hook(_) | C::Staff(_) | C::Matches(_) | C::Fixtures(_) => {
             false
         }
-        C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) => false,
+        C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) | C::ServiceKeys(_) => false,
         _ => !args.json,
     };
     if !has_amount && !shows_amounts {

@@ -19,7 +19,7 @@ use crate::tools::bots::noise::Seed;
 /// Betfair's data need ids of 32 bits.
 pub const EVENTS: Range<u64> = 1_700_000_000..1_800_000_000;
 const _: () = assert!(EVENTS.end <= i32::MAX as u64);
-const STRIDE: u64 = 10;
+pub const STRIDE: u64 = 10;
 pub const BET_DELAY_S: u16 = 1;
 const RACE_RUNNERS: usize = 6;
 const RACES_PER_CARD: u64 = 12;

@@ -5,6 +5,7 @@
 //! - [`odds`]: chances and results.
 //! - [`schedule`]: a market's next step.
 //! - [`series`], [`market`]: send the requests.
+//! - [`scored_match`]: matches with lines and a live score.
 //! - [`sportsbook`]: the bankroll, and the offers at fixed odds.
 //! - [`collusion`]: two bots that give the fraud watcher a case.
 
@@ -13,6 +14,7 @@ mod fixtures;
 mod market;
 mod odds;
 mod schedule;
+mod scored_match;
 mod series;
 mod sports;
 mod sportsbook;
@@ -87,7 +89,9 @@ impl Demo {
             }
         };
         let run = async move {
-            tokio::join!(join_all(all.into_iter().map(LiveSeries::run)), self.upkeep(), collusion::run(self), fund);
+            let series = join_all(all.into_iter().map(LiveSeries::run));
+            let matches = scored_match::run(self, known.into_iter().map(|market| market.event));
+            tokio::join!(series, matches, self.upkeep(), collusion::run(self), fund);
         };
         Ok((first_bet, run))
     }

@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{MarketView, RunnerView},
-    domain::types::RunnerId,
+    domain::{lines::Score, types::RunnerId},
 };
 
 use crate::tools::bots::noise::Seed;
@@ -88,6 +88,25 @@ fn football(seed: Seed, winner: fn(u32, u32) -> usize, progress: f64) -> [f64; 3
         }
     }
     weights
+}
+
+pub fn score(seed: Seed, progress: f64) -> Score {
+    let [home, away] = [0, 1].map(|team| final_goals(seed.with(team), progress)[0].0 as u16);
+    Score { home, away }
+}
+
+/// The chance that gives a runner's fair price on a line. `lead` is its margin at a score, in quarters of a goal.
+pub fn on_line(seed: Seed, progress: f64, lead: impl Fn(Score) -> i32) -> f64 {
+    let [home, away] = [0, 1].map(|team| final_goals(seed.with(team), progress));
+    let (mut won, mut lost) = (1e-6, 1e-6);
+    for (home, home_chance) in home {
+        for &(away, away_chance) in &away {
+            let halves = f64::from(lead(Score { home: home as u16, away: away as u16 }).clamp(-2, 2));
+            won += halves.max(0.0) * home_chance * away_chance;
+            lost -= halves.min(0.0) * home_chance * away_chance;
+        }
+    }
+    won / (won + lost)
 }
 
 /// The distribution of a team's goals at full time, given those so far.

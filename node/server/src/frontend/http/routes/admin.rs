@@ -1,4 +1,4 @@
-//! Routes for staff, the four-eyes policy, approvals, acts, and restrictions on accounts.
+//! Routes for staff, service keys, the four-eyes policy, approvals, acts, and restrictions on accounts.
 
 use hyper::Method;
 
@@ -7,7 +7,10 @@ use crate::protocol::json::{
     Empty,
     acts::{Acts, Approval, Approvals},
     logins::{ResetCode, ResetLogin, SetStanding},
-    staff::{AddStaff, Policy, SetRoles, StaffList},
+    staff::{
+        AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys, SetRoles,
+        StaffList,
+    },
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +22,10 @@ pub enum AdminRoute {
     AddStaff,
     SetRoles,
     DisableStaff,
+    ServiceKeys,
+    AddServiceKey,
+    RevokeServiceKey,
+    FeedHeartbeat,
     Policy,
     SetPolicy,
     Approvals,
@@ -85,6 +92,38 @@ pub(super) const DISABLE_STAFF: Route = admin(
     "Remove a person's roles and login",
     AdminRoute::DisableStaff,
 );
+
+pub(super) const SERVICE_KEYS: Route =
+    admin(Method::GET, "/v1/service-keys", "service_keys", "List the service keys", AdminRoute::ServiceKeys)
+        .answer::<ServiceKeys>();
+
+pub(super) const ADD_SERVICE_KEY: Route = admin(
+    Method::POST,
+    "/v1/service-keys",
+    "add_service_key",
+    "Make a key that gives a program staff roles",
+    AdminRoute::AddServiceKey,
+)
+.body::<AddServiceKey>()
+.created::<AddedServiceKey>();
+
+pub(super) const REVOKE_SERVICE_KEY: Route = admin(
+    Method::DELETE,
+    "/v1/service-keys/{key}",
+    "revoke_service_key",
+    "Revoke a service key, without waiting for approval",
+    AdminRoute::RevokeServiceKey,
+);
+
+pub(super) const FEED_HEARTBEAT: Route = admin(
+    Method::POST,
+    "/v1/feed-heartbeat",
+    "feed_heartbeat",
+    "Arm or renew a service key's heartbeat, whose expiry suspends its events in play",
+    AdminRoute::FeedHeartbeat,
+)
+.body::<FeedHeartbeat>()
+.answer::<FeedHeartbeatReport>();
 
 pub(super) const POLICY: Route =
     admin(Method::GET, "/v1/policy", "policy", "Get the four-eyes policy", AdminRoute::Policy).answer::<Policy>();

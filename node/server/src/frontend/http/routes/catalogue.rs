@@ -3,17 +3,54 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::{filters::EventFilter, types::EventId},
+    domain::{browse::Browse, filters::EventFilter, types::EventId},
 };
 
-use super::{AFTER, Act, Parameter, ROWS_LIMIT, Route, Special, call, route};
+use super::{AFTER, Act, CURSOR, Parameter, ROWS_LIMIT, Route, Special, call, route};
 use crate::protocol::{
-    json::{catalogue, markets},
+    json::{browse, catalogue, lenient, markets},
     problem::Problem,
 };
 
 const SPORTS: Parameter = ("sports", "Comma-separated ids of sports.");
 const COMPETITIONS: Parameter = ("competitions", "Comma-separated ids of competitions.");
+const STATUSES: Parameter = ("statuses", "Comma-separated statuses: `INACTIVE`, `OPEN`, `SUSPENDED`, `CLOSED`.");
+const IN_PLAY: Parameter = ("in_play", "Only markets that are in play, or only those that are not.");
+
+pub(super) const BROWSE: Route = call(
+    Method::GET,
+    "/v1/catalogue/markets",
+    "browse_markets",
+    "Find markets that are not final: those in play, and then by time",
+    |input| {
+        let query = input.query;
+        Ok(Request::Browse(Box::new(Browse {
+            sport: query.get("sport"),
+            competition: query.get("competition"),
+            event: query.get("event").map(EventId),
+            statuses: query.items("statuses", lenient::word)?,
+            in_play: query.get("in_play").map(|flag| flag == 1),
+            offered: query.flag("offered"),
+            text: query.text("text").unwrap_or_default(),
+            per_event: query.flag("per_event"),
+            after: query.cursor(browse::parse_cursor)?,
+            limit: query.limit(),
+        })))
+    },
+)
+.query(&[
+    ("text", "Up to 8 words, each part of the name of the market, a runner, the event, its competition or its venue."),
+    ("sport", "Only this sport. 0 also selects the events without one."),
+    ("competition", "Only this competition."),
+    ("event", "Only this event."),
+    STATUSES,
+    IN_PLAY,
+    ("offered", "Only markets that the sportsbook offers."),
+    ("per_event", "Only the first market of each event."),
+    CURSOR,
+    ROWS_LIMIT,
+])
+.answer::<browse::FoundMarkets>();
 
 pub(super) const EVENTS: Route =
     call(Method::GET, "/v1/catalogue/events", "catalogue_events", "List sporting events by id", |input| {
@@ -73,8 +110,8 @@ pub(super) const MARKETS: Route = route(
     SPORTS,
     COMPETITIONS,
     ("market_types", "Comma-separated market types, such as `WIN,PLACE`."),
-    ("statuses", "Comma-separated statuses: `INACTIVE`, `OPEN`, `SUSPENDED`, `CLOSED`."),
-    ("in_play", "Only markets that are in play, or only those that are not."),
+    STATUSES,
+    IN_PLAY,
     ("text", "Part of the name of the market, its event, competition or venue."),
     ("from", "Only markets whose market time is this time or later."),
     ("to", "Only markets whose market time is before this time."),

@@ -143,6 +143,8 @@ pub(super) fn body(name: &str) -> Value {
         "reset_login" => json!({"user": "bot"}),
         "set_standing" => json!({"standing": "ACTIVE"}),
         "add_staff" => json!({"user": "admin", "roles": ["admin"]}),
+        "add_service_key" => json!({"name": "feed", "roles": ["trader"]}),
+        "feed_heartbeat" => json!({"timeout_ms": 5000}),
         "set_roles" => json!({"roles": ["risk"]}),
         "set_policy" => json!({"four_eyes": false, "payment_threshold": 1, "market_threshold": 2}),
         "set_password" | "staff_set_password" => json!({"user": "bot", "password": "long enough"}),

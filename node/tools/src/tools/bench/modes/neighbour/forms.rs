@@ -99,7 +99,7 @@ pub(super) fn dearest(route: &Route, fixtures: &Fixtures) -> Result<Form, Client
 fn query(name: &str, fixtures: &Fixtures) -> String {
     match name {
         "book" => "?virtual=true&traded=true".into(),
-        "markets" | "catalogue_events" => "?text=absent&limit=200".into(),
+        "markets" | "catalogue_events" | "browse_markets" => "?text=absent&limit=200".into(),
         "cleared_markets" | "account_payments" | "tickets" | "all_odds" => "?limit=200".into(),
         "cleared_orders" | "market_orders" | "trades" | "statement" => "?limit=1000".into(),
         "prices" => "?bucket_ms=1000".into(),
