@@ -28,7 +28,8 @@ fn card() -> Rig {
         (4, Some(99), "No"),
     ];
     let markets = rows.map(|(event, market_time, runner)| {
-        let definition = MarketDefinition::win(EventId(event), &format!("Event {event}"), [(1, runner.into()), (2, "Other".into())]);
+        let definition =
+            MarketDefinition::win(EventId(event), &format!("Event {event}"), [(1, runner.into()), (2, "Other".into())]);
         rig.market_with(definition, Catalogue { market_time, ..Catalogue::default() })
     });
     rig.ok(Command::Suspend { market: markets[0] });

@@ -277,8 +277,11 @@ fn a_score_waits_for_all_its_markets_together_and_so_does_any_correction() {
     assert_eq!(rig.by(ANN, half_time), Verdict::Refused(Refusal::ApprovalRejected));
 
     for (scores, net) in [(["", "1-0", "2-0"], 900), (["", "0-1", "0-1"], -900)] {
+        let older = rig.waits(KEY, score(&rig, ["", "0-0", "5-5"])).unwrap();
         let approval = rig.waits(ANN, score(&rig, scores)).unwrap();
+        assert_eq!(rig.waits(KEY, score(&rig, scores)), Some(approval));
         assert_eq!(rig.decide(BOB, approval, true), Ok(ActOutcome::Done));
+        assert_eq!(rig.decide(BOB, older, true), Err(Refusal::ApprovalDecided));
         rig.drain();
         assert_eq!(rig.cleared(BACKER).iter().map(|market| market.amounts.net.0).sum::<i64>(), net);
     }

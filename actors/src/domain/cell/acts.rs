@@ -8,6 +8,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Command, Verdict},
     format,
+    matches::MatchAction,
     money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
     oversight::admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     records::Record,
@@ -181,6 +182,13 @@ fn is_retry(pending: &Command, Attributed { actor, command, .. }: &Attributed) -
     // These wait only when staff give them. A customer's own exclusion must not wait behind an equal proposal.
     if matches!(command, Command::Protect { .. } | Command::Sportsbook(_)) && !matches!(actor, Actor::Staff(_)) {
         return false;
+    }
+    // A feed repeats a score under new references.
+    if let (Command::Match { call: first, .. }, Command::Match { call: second, .. }) = (pending, command)
+        && let (MatchAction::Score { report, .. }, MatchAction::Score { report: again, .. }) =
+            (&first.action, &second.action)
+    {
+        return (first.event, report) == (second.event, again);
     }
     if instant_withdrawal(pending).is_some() {
         return instant_withdrawal(pending) == instant_withdrawal(command);

@@ -16,7 +16,7 @@ use crate::domain::{
     format,
     listing::catalogue::MarketUpdate,
     market::Market,
-    matches::MatchCall,
+    matches::{MatchAction, MatchCall, Scoreboard},
     ordering::deadlines::Deadline,
     oversight::{
         admin::{
@@ -30,7 +30,7 @@ use crate::domain::{
         references::{Known, Stored},
     },
     sportsbook::{BookCommand, Offer},
-    types::{AccountId, MarketId, Minor, Refusal},
+    types::{AccountId, EventId, MarketId, Minor, Refusal},
 };
 
 /// When a command needs a second person.
@@ -319,7 +319,23 @@ impl Cell {
 
     /// After a restore, any pending command may already have run in the old cluster.
     pub(super) fn expire_approvals(&mut self, now: Stamp) {
-        for id in self.admin.approvals.pending().map(|approval| approval.id).collect::<Vec<_>>() {
+        self.expire_where(now, |_| true);
+    }
+
+    /// A proposed score for a period whose score has just changed would now overwrite it.
+    pub(super) fn expire_scores(&mut self, now: Stamp, event: EventId, before: Scoreboard, after: Scoreboard) {
+        self.expire_where(now, |approval| {
+            let Command::Match { call, .. } = &approval.command else { return false };
+            let MatchAction::Score { report, .. } = call.action else { return false };
+            call.event == event
+                && (report.half_time.is_some() && before.half_time != after.half_time
+                    || report.full_time.is_some() && before.full_time != after.full_time)
+        });
+    }
+
+    fn expire_where(&mut self, now: Stamp, is_due: impl Fn(&Approval) -> bool) {
+        let due = self.admin.approvals.pending().filter(|approval| is_due(approval));
+        for id in due.map(|approval| approval.id).collect::<Vec<_>>() {
             let approval = self.take_approval(id).expect("it was listed");
             self.store_approval(now, Approval { outcome: ActOutcome::Expired, ..approval }, String::new());
         }

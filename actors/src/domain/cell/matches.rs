@@ -10,7 +10,7 @@ use crate::domain::{
     market::Market,
     matches::{EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, Scoreboard, Scored},
     retries::{content::content, references::Stored},
-    types::{EventId, MarketId, MarketStatus, Refusal},
+    types::{EventId, MarketId, MarketStatus, Refusal, RunnerId},
 };
 
 impl Cell {
@@ -100,6 +100,13 @@ impl Cell {
         if has_begun && !market.in_play() { Err(Refusal::MatchBegun) } else { Ok(()) }
     }
 
+    /// Tells the market's runners that the score has [ruled out](crate::domain::matches::Rule::rules_out).
+    pub(super) fn ruled_out(&self, market: &Market) -> impl Fn(RunnerId) -> bool {
+        let known = self.matches.get(&market.definition().event);
+        let rule = known.and_then(|known| Some((&known.scored(market.id())?.rule, known.board)));
+        move |runner| rule.is_some_and(|(rule, board)| rule.rules_out(board, runner))
+    }
+
     /// Whether this pending command, as a call on the market's event, would decide the market.
     pub(super) fn would_decide(&self, command: &Command, id: MarketId) -> bool {
         let Command::Match { call, .. } = command else { return false };
@@ -152,6 +159,11 @@ impl Cell {
         }
         if let Some(known) = self.matches.get_mut(&event) {
             known.start = start;
+            // A match that is still to come has no score, once its goals are taken back.
+            let goalless = Scoreboard { live: Some(Default::default()), ..Scoreboard::default() };
+            if start.is_some_and(|start| start > ctx.stamp) && known.board == goalless {
+                known.board.live = None;
+            }
         }
         if let Some(record) = self.events.get(&event) {
             self.store_event(ctx.stamp, Box::new(Event { open_date: start, ..record.clone() }));

@@ -88,15 +88,20 @@ impl Cell {
     }
 
     /// A goal, also one that is taken back, suspends every market and cancels the orders that were priced without it.
+    /// A half-time score does that to the markets that depend on it.
     fn show_score(&mut self, ctx: &mut ApplyContext<'_>, event: EventId, board: Scoreboard) {
         let Some(known) = self.matches.get_mut(&event) else { return };
-        let is_goal =
-            std::mem::replace(&mut known.board, board).live.unwrap_or_default() != board.live.unwrap_or_default();
+        let before = std::mem::replace(&mut known.board, board);
+        let is_goal = before.live.unwrap_or_default() != board.live.unwrap_or_default();
+        let of_half_time = known.markets.iter().filter(|scored| scored.rule.needs_half_time());
+        let halved = Vec::from_iter(of_half_time.filter(|_| before.half_time != board.half_time).map(|it| it.market));
+        self.expire_scores(ctx.stamp, event, before, board);
         for id in self.markets_in(event).unwrap_or_default().to_vec() {
-            let is_due = is_goal || self.require_may_open(ctx.stamp, id).is_err();
+            let is_news = is_goal || halved.contains(&id);
+            let is_due = is_news || self.require_may_open(ctx.stamp, id).is_err();
             // Inactive and closed markets refuse.
             let is_suspended = is_due && self.suspend(ctx, id).is_ok();
-            if is_suspended && is_goal {
+            if is_suspended && is_news {
                 self.transition(ctx, id, Market::cancel_lapsing).expect("the market exists");
             }
         }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use stakehold_raft::{machine::Stamp, reached};
+use stakehold_raft::machine::Stamp;
 
 use super::{
     Cell,
@@ -105,7 +105,6 @@ impl Cell {
         let running = self.markets.live_after(None).filter_map(|id| self.market(id)).filter(is_running);
         let is_fed = |event: &EventId| self.admin.feeders.get(event).is_some_and(|keys| keys.contains(&key));
         for event in running.map(|market| market.definition().event).filter(is_fed).collect::<BTreeSet<_>>() {
-            reached!("feed.suspended_an_event");
             for id in self.head.events[&event].clone() {
                 // A market that is inactive or closed refuses, and takes no bets anyway.
                 let _ = self.suspend(ctx, id);

@@ -164,6 +164,19 @@ impl Rule {
             }
     }
 
+    /// Whether the score so far leaves the runner no chance. A goal line must be at least half a goal above the total:
+    /// on a lower one, an outcome that the test for a sure profit counts on is no longer possible.
+    pub(in crate::domain) fn rules_out(&self, board: Scoreboard, runner: RunnerId) -> bool {
+        let (Score { home, away }, at) = (board.live.unwrap_or_default(), runner.0.saturating_sub(1));
+        let listed = u64::from(LISTED_GOALS);
+        match self.kind {
+            RuleKind::CorrectScore => at < listed * listed && (at / listed < home.into() || at % listed < away.into()),
+            RuleKind::HalfTimeFullTime => board.half_time.is_some_and(|score| side(score) as u64 != at / 3),
+            RuleKind::GoalLine => runner.handicap().quarters() < 4 * (i32::from(home) + i32::from(away)) + 2,
+            _ => false,
+        }
+    }
+
     /// Whether over has won in full on every line.
     fn is_over(&self, score: Score) -> bool {
         self.lines.iter().all(|line| 4 * (i32::from(score.home) + i32::from(score.away)) >= line.quarters() + 2)

@@ -12,7 +12,10 @@ use super::{
     listing::Listing,
     sure_profit,
 };
-use crate::domain::{market::Market, types::MarketStatus};
+use crate::domain::{
+    market::Market,
+    types::{MarketStatus, RunnerId},
+};
 
 /// Why the house does not take some bets that its offer names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,13 +57,15 @@ pub(in crate::domain) struct Board {
 }
 
 impl Listing {
-    /// `place` is the market that fixed each-way terms name. `siblings` are the listed markets of the same event.
+    /// `place` is the market that fixed each-way terms name. `siblings` are the listed markets of the same event, and
+    /// `is_out` tells the runners that the score has ruled out.
     pub fn board<'a>(
         &self,
         now: Stamp,
         market: &Market,
         place: Option<&Market>,
         siblings: impl Iterator<Item = (&'a Self, &'a Market)> + Clone,
+        is_out: impl Fn(RunnerId) -> bool,
     ) -> Board {
         let Some(offer) = &self.offer else { return Board { has_quotes: false, each_way: None, withheld: None } };
         let terms = offer.each_way.map(|offered| current_terms(offered, market, place));
@@ -73,10 +78,9 @@ impl Listing {
         // A bet on a runner's place also pays if it wins.
         let winners = usize::from(market.definition().winners);
         let covers = place_prices(winners + 1).into_iter().chain(std::iter::repeat(None));
-        if sure_profit::in_singles(
-            &Vec::from_iter(prices.iter().zip(covers).map(|(own, cover)| cover.max(*own))),
-            winners,
-        ) {
+        let out = market.live_runners().map(is_out).chain(std::iter::repeat(false));
+        let possible = prices.iter().zip(covers).zip(out).filter(|(_, is_out)| !is_out);
+        if sure_profit::in_singles(&Vec::from_iter(possible.map(|((own, cover), _)| cover.max(*own))), winners) {
             return Board { has_quotes: false, each_way, withheld: Some(Withheld::SureProfit) };
         }
         let (each_way, withheld) = match terms {

@@ -3,6 +3,7 @@
 use stakehold_actors::domain::{
     events::Event,
     matches::{Fixture, MatchAction, MatchCall, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
+    sportsbook::{BookCommand, FeedOdds, OddsSource, Offer},
     types::MarketStatus::{self, Closed, Open, Suspended},
 };
 
@@ -143,6 +144,55 @@ fn a_goal_suspends_cancels_and_keeps_decided_markets_shut() {
     table.rig.ok(call(MatchAction::Open));
     assert_eq!(table.statuses(), [Open, Open, Open, Open, Open, Closed, Open, Open, Open]);
     assert_eq!(table.rig.run(score(&table.rig, ["0-0", "", ""])), Verdict::Refused(Refusal::ScoreConflict));
+}
+
+#[test]
+fn the_house_prices_only_what_the_score_has_left_possible() {
+    let mut table = Table::of_match();
+    let markets = Vec::from_iter(table.event().markets.iter().map(|market| market.market));
+    let (correct_score, halves, goals) = (markets[4], markets[6], markets[8]);
+    // The runners that are quoted, by their place in the market.
+    let quoted = |rig: &mut Rig, market, prices: Option<&[u32]>| {
+        let (limit, view) = (Minor(100), rig.state(market).view);
+        if let Some(prices) = prices {
+            let (source, related) = (OddsSource::Feed, vec![]);
+            let offer = Some(Offer { source, singles_limit: limit, multiples_limit: limit, related, each_way: None });
+            let prices = view.runners.iter().map(|runner| runner.runner).zip(prices.iter().copied()).collect();
+            let odds = FeedOdds { epoch: view.epoch, sequence: rig.now, prices, valid_until: 100_000 };
+            for command in [BookCommand::SetOffer { market, offer }, BookCommand::SetOdds { market, odds }] {
+                rig.ok(Command::Sportsbook(command.into()));
+            }
+            rig.tick();
+        }
+        let quotes = rig.cell().odds(rig.now, market).unwrap().quotes;
+        Vec::from_iter((0..quotes.len()).filter(|at| quotes[*at].1.is_some()))
+    };
+    table.rig.ok(call(MatchAction::TurnInPlay { bet_delay_s: None }));
+    table.report(["2-0", "", ""]);
+    table.rig.ok(call(MatchAction::Open));
+    assert_eq!(quoted(&mut table.rig, halves, Some(&[800; 9])).len(), 9);
+    assert_eq!(quoted(&mut table.rig, goals, Some(&[150; 4])), [2, 3]);
+    assert!(quoted(&mut table.rig, correct_score, Some(&[1_200; 19])).is_empty());
+    assert_eq!(quoted(&mut table.rig, correct_score, Some(&[1_000; 19])), Vec::from_iter(8..19));
+
+    table.report(["", "2-0", ""]);
+    assert_eq!([table.statuses()[6], table.statuses()[0]], [Suspended, Open]);
+    table.rig.ok(call(MatchAction::Open));
+    assert!(
+        quoted(&mut table.rig, halves, None).is_empty() && quoted(&mut table.rig, halves, Some(&[800; 9])).is_empty()
+    );
+    assert_eq!(quoted(&mut table.rig, halves, Some(&[250; 9])), [0, 1, 2]);
+}
+
+#[test]
+fn a_score_for_the_wrong_match_can_be_taken_back() {
+    let mut table = Table::of_match();
+    for (live, verdict) in [("1-0", Verdict::Refused(Refusal::MatchBegun)), ("0-0", Verdict::Done)] {
+        table.report([live, "", ""]);
+        let (start, reference) = (Some(table.rig.now + 60_000), table.rig.reference());
+        table.rig.ok(call(MatchAction::Schedule { start, reference }));
+        assert_eq!(table.rig.run(call(MatchAction::Open)), verdict);
+    }
 }
 
 #[test]

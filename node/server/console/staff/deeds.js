@@ -25,7 +25,8 @@ export async function readStaff() {
   /** @type {[{ staff?: StaffMember[] }, { keys?: ServiceKey[] }]} */
   const [{ staff = [] }, { keys = [] }] =
     await Promise.all([get("/staff").catch(() => ({})), get("/service-keys").catch(() => ({}))]);
-  return [...staff, ...keys.map(({ key, name }) => ({ staff: key, name: `Key ${name}` }))];
+  return [...staff, ...keys.map(({ key, name, revoked }) =>
+    ({ staff: key, name: `${revoked ? "REVOKED key" : "Key"} ${name}` }))];
 }
 
 /** @param {number} id @param {StaffName[]} staff */

@@ -75,6 +75,8 @@ export function priceButton(book, { runner, name }, side, depth, choose) {
  * @param {Book} book @param {Side} side
  */
 function overround(book, side) {
+  // Each line is a book of its own.
+  if (book.market.winners === 0) return null;
   const active = book.market.runners.filter(({ status }) => status === "ACTIVE");
   const sum = active.reduce((sum, { runner }) => sum + 10000 / book.bestPrice(runner, side), 0);
   return h("small", { title: "Book percentage" }, sum ? `${sum.toFixed(1)}%` : "–");

@@ -32,7 +32,7 @@ export class Finder {
 
   searchBox() {
     const input = h("input", {
-      type: "search", value: this.choice.text, placeholder: "Team, runner or market", "aria-label": "Search",
+      type: "search", value: this.choice.text, placeholder: "Team or runner", "aria-label": "Search",
       maxlength: 100,
     });
     onTyping(input, () => this.choose({ text: tidy(input.value), event: undefined }));
@@ -82,5 +82,5 @@ function chips(groups, kind, chosen, choose) {
     sums.set(category?.id ?? 0, { ...sum, markets: sum.markets + markets });
   }
   return [...sums].sort(([, a], [, b]) => a.name.localeCompare(b.name)).map(([id, { name, markets }]) =>
-    chip([name, " ", h("small", "", count(markets))], id === chosen, () => choose(id)));
+    chip(`${name} (${count(markets)})`, id === chosen, () => choose(id)));
 }

@@ -8,7 +8,7 @@ use stakehold_actors::domain::{
     lines::Score,
     matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, Scoreboard},
     options::NonRunners,
-    types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, WinFraction},
+    types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, RunnerId, WinFraction},
 };
 use stakehold_raft::ids::kind;
 
@@ -143,6 +143,24 @@ impl Cell {
         }
     }
 
+    /// Whether the house refuses the runner: it wins after no further goals, or its goal line is not clear of the total.
+    pub(super) fn is_ruled_out(&self, market: &Market, runner: RunnerId) -> bool {
+        let Some(known) = self.matches.get(&market.definition.event) else { return false };
+        let Some((_, rule, _)) = known.markets.iter().find(|(id, ..)| *id == market.id) else { return false };
+        let now = known.board.live.unwrap_or_default();
+        let wins = |(home, away): (u16, u16)| {
+            let (score, half_time) = (Score { home: now.home + home, away: now.away + away }, known.board.half_time);
+            let board = Scoreboard { live: None, half_time, full_time: Some(score) };
+            !matches!(known.result(board, rule, market), Some(MarketResult::Fractions(all))
+                if all.iter().any(|(id, fraction)| *id == runner && fraction.numerator == 0))
+        };
+        match rule.kind {
+            RuleKind::GoalLine => runner.handicap().quarters() <= 4 * i32::from(now.home + now.away) + 1,
+            RuleKind::CorrectScore | RuleKind::HalfTimeFullTime => !(0..81).map(|n| (n / 9, n % 9)).any(wins),
+            _ => false,
+        }
+    }
+
     fn halt(&mut self, market: MarketId) -> Result<Verdict, Refusal> {
         self.dispatch(&Command::Suspend { market }, false)
     }
@@ -179,7 +197,10 @@ impl Cell {
         }
         let update = MarketUpdate { start: Some(start), market_time: Some(None), ..MarketUpdate::default() };
         markets.iter().for_each(|id| _ = self.update_market(*id, &update));
-        self.matches.entry(event).and_modify(|known| known.start = start);
+        if let Some(Match { start: known, board, .. }) = self.matches.get_mut(&event) {
+            let is_blank = board.half_time.or(board.full_time).is_none() && start > Some(self.stamp);
+            (*known, board.live) = (start, board.live.filter(|live| !is_blank || live.home + live.away > 0));
+        }
         self.event_records.entry(event).and_modify(|record: &mut Event| record.open_date = start);
         Verdict::Done
     }
@@ -216,9 +237,12 @@ impl Cell {
             self.impose(id, &result);
             known.markets[at].2 += 1;
         }
+        let is_new_half = board.half_time != known.board.half_time;
+        let halved = known.markets.iter().find(|(_, rule, _)| is_new_half && rule.kind == RuleKind::HalfTimeFullTime);
+        let halved = halved.map(|(id, ..)| *id);
         self.matches.insert(event, Match { board, ..known });
         for &id in markets {
-            if board.live.unwrap_or_default() != before {
+            if board.live.unwrap_or_default() != before || halved == Some(id) {
                 let _ = self.halt(id).and_then(|_| self.live(id, |market| Ok(market.cancel_lapsing())));
             } else if self.may_open(id).is_err() {
                 let _ = self.halt(id);

@@ -111,7 +111,7 @@ impl Cell {
         market.require_runner(runner)?;
         let listing = self.sportsbook.listings.get(&id).ok_or(Refusal::NotOffered)?;
         let board = self.board(now, listing, market);
-        let price = listing.quote(now, market, runner).filter(|_| board.has_quotes).ok_or(Refusal::NotOffered)?;
+        let price = self.quote(now, listing, market, runner).filter(|_| board.has_quotes).ok_or(Refusal::NotOffered)?;
         if price < terms.price {
             return Err(Refusal::PriceChanged);
         }

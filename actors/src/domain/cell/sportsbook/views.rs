@@ -12,7 +12,7 @@ use crate::domain::{
         HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketId, TicketSearch, Withheld, board::Board,
         booking::Stage, listing::Listing,
     },
-    types::{AccountId, MarketId, MarketStatus},
+    types::{AccountId, MarketId, MarketStatus, RunnerId},
 };
 
 impl Cell {
@@ -23,7 +23,7 @@ impl Cell {
         let (live, removed): (Vec<_>, _) = runners.partition(|runner| market.require_runner(*runner).is_ok());
         let board = listing.map(|listing| self.board(now, listing, market));
         let quoting = listing.filter(|_| board.is_some_and(|board| board.has_quotes));
-        let quote = |runner| (runner, quoting.and_then(|listing| listing.quote(now, market, runner)));
+        let quote = |runner| (runner, quoting.and_then(|listing| self.quote(now, listing, market, runner)));
         Some(OddsView {
             market: id,
             status: market.status(),
@@ -43,6 +43,11 @@ impl Cell {
         Paged::scan(offered.map(|(id, _)| *id), limit, |id| self.odds(now, id))
     }
 
+    /// The runner's price, if the market's [`Board`] has quotes.
+    pub(super) fn quote(&self, now: Stamp, listing: &Listing, market: &Market, runner: RunnerId) -> Option<u32> {
+        listing.quote(now, market, runner).filter(|_| !self.ruled_out(market)(runner))
+    }
+
     pub(super) fn board(&self, now: Stamp, listing: &Listing, market: &Market) -> Board {
         let terms = listing.offer.as_ref().and_then(|offer| offer.each_way);
         let place = terms.and_then(|terms| self.market(terms.place_market));
@@ -53,6 +58,7 @@ impl Cell {
                 market,
                 place,
                 ids.filter_map(|id| self.sportsbook.listings.get(id).zip(self.market(*id))),
+                self.ruled_out(market),
             );
         }
         let each_way = terms.filter(|_| place.is_some_and(|place| place.status() == MarketStatus::Open));

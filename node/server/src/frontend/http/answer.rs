@@ -126,7 +126,8 @@ impl Api {
 
     /// Whether the request comes from a member of staff who has no second factor.
     async fn lacks_factor(&self, headers: &HeaderMap, peer: IpAddr, request_id: u64) -> bool {
-        let is_staff = |token: &&str| matches!(tokens::claimed(token), Some(Holder::Staff(_)));
+        let is_staff =
+            |token: &&str| matches!(tokens::claimed(token), Some(Holder::Staff(staff)) if staff.maker().is_none());
         let Some(token) = bearer(headers).ok().filter(is_staff) else { return false };
         match RequestContext::authenticate(self, token, self.client_address(peer, headers), request_id).await {
             Ok(mut context) => context.login().await.is_ok_and(|login| login.factors.is_empty()),

@@ -78,7 +78,7 @@ impl Names {
     pub async fn read(session: &Session<'_>) -> Self {
         let people = session.client.get::<StaffList>("/v1/staff").await.into_iter().flat_map(|list| list.staff);
         let keys = session.client.get::<ServiceKeys>("/v1/service-keys").await.into_iter().flat_map(|list| list.keys);
-        let keys = keys.map(|key| (key.key, format!("key {}", key.name)));
+        let keys = keys.map(|key| (key.key, format!("{}key {}", if key.revoked { "REVOKED " } else { "" }, key.name)));
         Self(people.map(|person| (person.staff, person.user)).chain(keys).collect())
     }
 

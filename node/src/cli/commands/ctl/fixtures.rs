@@ -92,8 +92,7 @@ fn read(path: &Path) -> Result<Vec<u8>, ClientError> {
 }
 
 fn defect(path: &Path, why: &str) -> ClientError {
-    let lines: Vec<String> = why.lines().map(show::name).collect();
-    ClientError::Setup(format!("Nothing was imported. {}:\n  {}", path.display(), lines.join("\n")))
+    ClientError::Setup(format!("Nothing was imported. {}: {}", path.display(), show::name(why)))
 }
 
 fn text(season: &Season, report: &Report) -> String {

@@ -32,7 +32,9 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     let market = Market { id, operator };
     market.bet(2, 1, "LAY", (1_000, 300)).await;
     market.bet(1, 1, "BACK", (1_000, 300)).await;
-    ctl(&cluster, &format!("matches suspend {event}"));
+    ctl(&cluster, &format!("matches postpone {event}"));
+    import(planned, "", counts(0, 0));
+    ctl(&cluster, &format!("matches postpone {event} --to 2090-08-16T19:00Z"));
     import("2090-08-16,20:00,Ash,Elm,,,,\n2090-08-18,15:00,Oak,Yew,,,,\n", "", counts(0, 1));
     let statuses = |event: Value| ctl_json(&cluster, &format!("matches show {event}"))["markets"][0]["status"].take();
     assert_eq!([event.clone(), report["notes"][0]["event"].clone()].map(statuses), ["SUSPENDED", "OPEN"]);
@@ -48,7 +50,17 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     assert_eq!(market.available(1).await, DEPOSIT + 2_000);
     ctl(&cluster, &format!("matches score {event} --full-time 2-2"));
     let report = import(played, "", counts(2, 0));
-    assert!(report["notes"][0]["note"].as_str().unwrap().contains("was changed after an import"), "{report}");
+    assert!(report["notes"][0]["note"].as_str().unwrap().contains("keeps its newer one"), "{report}");
     assert_eq!(market.available(1).await, DEPOSIT - 1_000);
+
+    // Without its first row, the second meeting would settle the first.
+    import("2090-09-01,15:00,Fir,Box,,,,\n2090-12-01,15:00,Fir,Box,,,,\n", "", counts(0, 2));
+    for rows in
+        ["2090-12-01,15:00,Fir,Box,0,4,0,1\n", "2090-08-20,15:00,Fir,Box,1,0,0,0\n2090-09-01,15:00,Fir,Box,,,,\n"]
+    {
+        std::fs::write(&file, format!("Date,Time,HomeTeam,AwayTeam,FTHG,FTAG,HTHG,HTAG\n{rows}")).unwrap();
+        assert!(!ctl_command(&cluster, &line("")).output().unwrap().status.success());
+    }
+    import("2090-09-01,15:00,Fir,Box,,,,\n2090-12-01,15:00,Fir,Box,,,,\n", "", counts(0, 0));
     market.operator.wait_for("audit", json!({"sum": 0, "problems": []})).await;
 }

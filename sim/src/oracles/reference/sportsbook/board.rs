@@ -69,6 +69,8 @@ impl Cell {
         let (prices, winners) = (self.highest(market)?, usize::from(market.definition.winners));
         let caps = self.caps(market, winners + 1).into_iter().chain(std::iter::repeat(1.0));
         let best: Vec<f64> = prices.iter().zip(caps).map(|(price, cap)| price.max(1.0 / cap)).collect();
+        let is_out = |at: usize| market.live.get(at).is_some_and(|runner| self.is_ruled_out(market, *runner));
+        let best = Vec::from_iter((0..best.len()).filter(|at| !is_out(*at)).map(|at| best[at]));
         (!is_short(&best, winners, 1)).then_some(prices)
     }
 

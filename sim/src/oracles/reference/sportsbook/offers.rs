@@ -98,8 +98,8 @@ impl Cell {
     }
 
     pub(super) fn quote(&self, market: &Market, runner: RunnerId) -> Option<u32> {
-        match &self.offer(market.id).filter(|_| market.status == MarketStatus::Open && self.has_quotes(market))?.source
-        {
+        let is_quoted = || self.has_quotes(market) && !self.is_ruled_out(market, runner);
+        match &self.offer(market.id).filter(|_| market.status == MarketStatus::Open && is_quoted())?.source {
             OddsSource::Feed => price(&self.feed(market).filter(|feed| self.stamp < feed.valid_until)?.prices, runner),
             OddsSource::Derived(derivation) => derived(market, runner, derivation),
         }

@@ -207,9 +207,9 @@ async fn every_route_answers_as_the_document_says() {
             // The operator has no session or factors, and approves nothing.
             "log_out" | "approve" | "staff_set_password" => 403,
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
-            "end_session" => 400,
+            "end_session" | "feed_heartbeat" => 400,
             // `case` comes before `open_case`.
-            "reject" | "case" => 404,
+            "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,
             name if name.starts_with("dev_") => 404,
             _ => status,
