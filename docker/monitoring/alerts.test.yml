@@ -60,6 +60,15 @@ tests:
       - {expr: *case_alerts, eval_time: 24h30m, exp_samples: [{labels: '{alertname="CasesWait"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 25h30m, exp_samples: [{labels: '{alertname="ManyHolds"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 27h, exp_samples: []}
+  - name: the mail server is down for a quarter of an hour
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_mails_waiting{instance="n1"}', values: 0x9 2x15 0x10}
+      - {series: 'stakehold_mails_sent_total{instance="n1"}', values: 5x25 7x10}
+    promql_expr_test:
+      - {expr: &mail_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="MailIsStuck"})', eval_time: 15m, exp_samples: []}
+      - {expr: *mail_alerts, eval_time: 22m, exp_samples: [{labels: '{alertname="MailIsStuck"}', value: 1}]}
+      - {expr: *mail_alerts, eval_time: 30m, exp_samples: []}
   - name: a feed goes silent once, and a node restarts later
     interval: 1m
     input_series:

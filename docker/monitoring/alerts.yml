@@ -88,6 +88,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "A feed's heartbeat expired, which suspends its events in play. `stakehold ctl acts` names them."
+      - alert: MailIsStuck
+        expr: stakehold_mails_waiting > 0 and increase(stakehold_mails_sent_total[5m]) == 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The mail server takes no mail from {{ $labels.instance }}, so nobody can register there."
       - alert: CasesWait
         expr: sum(max by (cell) (stakehold_cases_open)) > 0
         for: 24h

@@ -15,6 +15,7 @@ mod logins;
 mod matches;
 mod operator;
 mod payments;
+mod people;
 mod products;
 mod protection;
 mod records;
@@ -152,6 +153,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         logins::episode(seed)
             .and_then(|()| approvals::episode(seed))
             .and_then(|()| feeds::episode(seed))
+            .and_then(|()| people::episode(seed))
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }

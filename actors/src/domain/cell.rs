@@ -46,6 +46,7 @@ mod orders;
 mod payment_postings;
 mod payments;
 mod payouts;
+mod people;
 mod prefetch;
 mod protection;
 mod recovery;
@@ -409,7 +410,7 @@ impl Cell {
                 self.require_catalogue()?;
                 self.begin_reconciliation(ctx, market, Market::reconcile)
             }
-            Command::Login(command) => self.change_login(ctx.stamp, *command),
+            Command::Login(command) => self.change_login(ctx, *command),
             Command::Payment(command) => self.payment_command(ctx, *command),
             Command::By(attributed) => self.attributed(ctx, *attributed),
             Command::Admin(_) => Err(Refusal::WrongState),
@@ -563,6 +564,7 @@ impl Machine for Cell {
                 Message::Policy(policy) => cell.learn_policy(policy),
                 Message::Standing { account, standing } => cell.learn_standing(account, standing),
                 Message::Barred { account, until } => cell.learn_bar(account, until),
+                Message::Forget { key, account } => cell.forget(key, account),
                 Message::Sportsbook(message) => cell.book_message(ctx, from, *message),
             }
         });

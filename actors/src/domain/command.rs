@@ -520,6 +520,9 @@ pub enum Message {
     Barred { account: AccountId, until: Stamp },
     /// Between a ticket's cell and those of its legs.
     Sportsbook(Box<BookMessage>),
+    /// An erased account's cell to that of one of its hashes: its user name, or its name and date of birth.
+    #[doc(hidden)]
+    Forget { key: super::oversight::login::NameKey, account: AccountId },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -147,5 +147,9 @@ pub const MATCHES: u16 = 12;
 #[doc(hidden)]
 pub const SERVICE_KEYS: u16 = 12;
 
+/// A cell keeps [people](super::oversight::person) and their identities, and erases closed accounts.
+#[doc(hidden)]
+pub const PEOPLE: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

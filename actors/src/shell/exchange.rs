@@ -694,6 +694,12 @@ impl Exchange {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::feed_counts))).collect()
     }
 
+    /// The identities that wait for a decision in each local cell.
+    #[doc(hidden)]
+    pub fn identities_pending(&self) -> Vec<(CellId, u64)> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::identities_pending))).collect()
+    }
+
     /// The sportsbook's position in each local cell.
     pub fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::house_totals))).collect()

@@ -44,6 +44,9 @@ pub struct Limits {
     /// Resting orders in one market from which an account can place no more, or twice as many in a cell. 0 is no limit.
     #[doc(hidden)]
     pub resting_orders: usize,
+    /// Milliseconds after its closure at which an account's personal data is erased. With `None`, it is kept.
+    #[doc(hidden)]
+    pub erase_after_ms: Option<u64>,
 }
 
 impl Limits {
@@ -69,6 +72,7 @@ impl Default for Limits {
             approve_unplayed: false,
             account_work_ms: 0,
             resting_orders: 0,
+            erase_after_ms: None,
         }
     }
 }

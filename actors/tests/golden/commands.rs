@@ -10,8 +10,9 @@ use stakehold_actors::{
         cell::Cell,
         command::{Command, Fund},
         ledger_log::SaltSecret,
-        login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand},
+        login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand, PasswordHash, UserName},
         options::{MarketOptions, NonRunners},
+        person::{Details, Gate, Gates, Identity, PersonAction, Registration},
         sportsbook::BookCommand,
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
@@ -173,13 +174,41 @@ fn command_encoding_is_stable() {
         let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
         lines.value("reopen log", &Command::Admin(Box::new(reopen)));
         let (key, roles, hash) = (StaffId(1_000_001), Roles::ALL, Digest([3; 32]));
+        let gates = Gates::from_iter([Gate::Bets]);
         let grant = Grant { scopes: vec![], networks: vec![], expires: Some(9) };
         for (name, command) in [
             ("add service key", AdminCommand::AddServiceKey { key, name: "feed".into(), roles, hash, grant }),
             ("revoke service key", AdminCommand::RevokeServiceKey { key }),
             ("feed heartbeat", AdminCommand::FeedHeartbeat { cell: CellId(37), timeout_ms: 500 }),
+            (
+                "set identity",
+                AdminCommand::SetIdentity {
+                    account: ACCOUNT,
+                    identity: Identity::Rejected,
+                    gates: Some(gates),
+                    check: Some(2),
+                },
+            ),
         ] {
             lines.value(name, &Command::Admin(Box::new(command)));
+        }
+        let details = Details::new(UserName::new("a@b.c").unwrap(), "A B".into(), "1990-12-31".into(), "GB".into());
+        let (mark, password) = (details.mark, PasswordHash { memory_kib: 8, passes: 1, salt: [4; 16], output: hash });
+        let registration = Box::new(Registration { details, terms: "1".into(), password, deposit_limit: None });
+        for (name, action) in [
+            ("enlist", PersonAction::Enlist(mark)),
+            ("register", PersonAction::Register { registration, gates, namesakes: vec![ACCOUNT], attempt: 5 }),
+            ("ask for check", PersonAction::AskForCheck),
+            ("begin recovery", PersonAction::BeginRecovery(hash)),
+            ("recover password", PersonAction::Recover { code: hash, password }),
+            ("erase", PersonAction::Erase { closed_before: 9 }),
+        ] {
+            let command = LoginCommand {
+                holder: Holder::Account(ACCOUNT),
+                asker: Asker::Node,
+                action: LoginAction::Person(action),
+            };
+            lines.value(name, &Command::Login(Box::new(command)));
         }
     });
 }

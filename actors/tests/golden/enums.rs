@@ -61,7 +61,7 @@ fn enum_encoding_is_stable() {
             TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket
             UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
             FillOrKillNotAllowed CashOutPending FinishingOrderRequired
-            MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge
+            MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

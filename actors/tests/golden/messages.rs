@@ -61,6 +61,10 @@ fn message_encoding_is_stable() {
             "standing": Message::Standing { .. } => Message::Standing { account: ACCOUNT, standing: Standing::Closed },
             "barred": Message::Barred { .. } => Message::Barred { account: ACCOUNT, until: 1_700_000_000_000 },
             "sportsbook": Message::Sportsbook(_) => Message::Sportsbook(Box::new(BookMessage::Terms(TERMS))),
+            "forget": Message::Forget { .. } => Message::Forget {
+                key: stakehold_actors::domain::login::UserName::new("ada").unwrap().key(),
+                account: ACCOUNT,
+            },
         });
     });
 }

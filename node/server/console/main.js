@@ -1,17 +1,18 @@
 // Starts the console: signs in, draws the top bar, and shows the screen that the address names.
 
-import { get, onStaleLogin } from "./core/api.js";
+import { followSharedToken, get, onStaleLogin } from "./core/api.js";
 import { byId, h, patch } from "./core/dom.js";
-import { money } from "./core/format.js";
+import { currency, money } from "./core/format.js";
 import { may } from "./core/rights.js";
 import { guardSession, signOut } from "./core/session.js";
+import { brand, loadSite, site } from "./core/site.js";
 import { changed, store, watch } from "./core/store.js";
 import { follow, isStreaming } from "./core/stream.js";
 import { every, keepLoaded } from "./core/tasks.js";
 import { barText } from "./protection/words.js";
 import { ROUTES } from "./routes.js";
 import { renewLogin } from "./security/fresh-login.js";
-import { signIn, takeTokenFromLink } from "./sign-in.js";
+import { isFromMail, signIn, takeTokenFromLink } from "./sign-in.js";
 import { resumeBets } from "./trading/bets.js";
 import { badge, button, heading, link, notice } from "./ui/parts.js";
 
@@ -21,8 +22,6 @@ const [bar, main, barred] = [byId("bar"), byId("screen"), h("div", { id: "barred
 let visit = new AbortController();
 
 const currentPath = () => location.hash.slice(1).replace(/\/$/, "");
-const brand = () =>
-  h("a", { class: "brand", href: "#/" }, h("img", { src: "icon.svg", alt: "", width: 22 }), "Stakehold");
 const tabs = () => ROUTES.filter((route) => route.tab && may(route.right));
 /** @param {typeof ROUTES[0]} tab */
 const isCurrent = ({ path }) => currentPath().startsWith(path);
@@ -38,7 +37,8 @@ function drawBar() {
       h("span", { role: "status" },
         isStreaming() && (live ? badge("Live", "good") : problem && badge("Offline", "warn"))),
       h("span", "muted name wide", account?.name ?? me.user ?? "Operator"),
-      account && h("b", { id: "balance", title: "Available to bet" }, money(account.available)),
+      account && h("span", { title: "Available to bet" },
+        h("b", { id: "balance" }, money(account.available)), " ", h("small", "muted", currency.currency)),
       button("Sign out", leave)));
   patch(barred, store.bar && notice([h("b", "", store.bar), " You can still withdraw. ", link("Details", "#/limits")],
     "warn"));
@@ -55,7 +55,8 @@ function leave() {
 
 function showScreen() {
   // Without a second factor, the only tab is the one that enrols it.
-  if (!currentPath() || store.me.needs_factor) history.replaceState(null, "", `#${tabs()[0].path}`);
+  const isHome = ["", "/sign-in", "/register", "/forgot"].includes(currentPath());
+  if (isHome || store.me.needs_factor) history.replaceState(null, "", `#${tabs()[0].path}`);
   visit.abort();
   visit = new AbortController();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
@@ -63,7 +64,7 @@ function showScreen() {
   main.replaceChildren(barred, root);
   main.focus({ preventScroll: true });
   scrollTo(0, 0);
-  document.title = `${tabs().find(isCurrent)?.tab ?? "Console"} · Stakehold`;
+  document.title = `${tabs().find(isCurrent)?.tab ?? "Console"} · ${site.name}`;
   follow([]);
   drawBar();
   bar.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
@@ -92,17 +93,19 @@ function dropRepeatedClick(event) {
 
 async function start() {
   takeTokenFromLink();
+  followSharedToken();
   addEventListener("click", dropRepeatedClick, { capture: true });
   addEventListener("hashchange", (event) => {
     if (!takeTokenFromLink()) return;
     event.stopImmediatePropagation();
     location.reload();
   });
+  await loadSite();
   patch(bar, brand());
   await signIn(main);
   guardSession();
   onStaleLogin(renewLogin);
-  addEventListener("hashchange", showScreen);
+  addEventListener("hashchange", () => (isFromMail() ? location.reload() : showScreen()));
   const { signal } = new AbortController();
   if (store.account) {
     keepLoaded(signal, ["connected", "post", "account"], async () => (store.account = await get("/accounts/me")));

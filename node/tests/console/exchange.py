@@ -128,11 +128,11 @@ class Exchange:
 
 
 class Cluster(Exchange):
-    """Three `serve` processes with one cell for all markets and wallets."""
+    """Three `serve` processes, by default with one cell for all markets and wallets."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, cells=1):
         port = free_ports(3)
-        flags = ["--dir", directory, "--cells", 1, "--http-port", port, "--quic-port", port, "--json"]
+        flags = ["--dir", directory, "--cells", cells, "--http-port", port, "--quic-port", port, "--json"]
         made = json.loads(program("init", *flags, stdout=subprocess.PIPE).communicate()[0])
         super().__init__({node: f"http://127.0.0.1:{port + node - 1}" for node in (1, 2, 3)}, made["operator_token"])
         self.directory = directory

@@ -36,7 +36,7 @@ def test_a_new_customer_deposits_and_withdraws_and_the_operator_approves_and_rec
     button(opened.value, "Charge back").click()
     expect(rows(page, "Payments").last).to_contain_text("2,000.00 charged back")
     tabs(page).filter(has_text="Account").click()
-    expect(rows(page, "Statement").first).to_contain_text("Reversal")
+    expect(rows(page, "Statement").first).to_contain_text("Payment reversed")
     tabs(page).filter(has_text="Payments").click()
     inspect(page, "payments")
     assert dev.get(f"/accounts/{created['account']}")["owed"] == 150_000

@@ -1,6 +1,6 @@
 """Runs localstripe on the loopback port that the argument names. Its own command would listen on all interfaces.
 
-localstripe has no disputes, so this adds a list of them in the form of Stripe's API reference. It also refuses
+localstripe has no disputes and no Checkout, so this adds them in the form of Stripe's API reference. It also refuses
 some amounts as Stripe would, and can act as if all events and PaymentIntents were old.
 """
 
@@ -23,6 +23,55 @@ async def list_disputes(request):
     wanted = request.query.get("payment_intent")
     found = [one for one in disputes.values() if wanted in (None, one["payment_intent"])]
     return web.json_response({"object": "list", "data": found, "has_more": False})
+
+
+sessions = {}
+CARD = {"number": "4242424242424242", "exp_month": 12, "exp_year": 2099, "cvc": "123"}
+
+
+async def create_session(request):
+    given, name = await request.post(), f"cs_{request.headers['Idempotency-Key'].replace('-', '_')}"
+
+    def metadata(prefix):
+        return {key[len(prefix) + 1 : -1]: value for key, value in given.items() if key.startswith(prefix)}
+
+    price = "line_items[0][price_data]"
+    session = {
+        "id": name, "object": "checkout.session", "status": "open", "payment_intent": None,
+        # Stripe's addresses have a long fragment.
+        "url": f"{request.url.origin()}/_config/pay/{name}#{'f' * 700}", "success_url": given["success_url"],
+        "amount_total": int(given[f"{price}[unit_amount]"]), "currency": given[f"{price}[currency]"],
+        "metadata": metadata("metadata"), "intent_metadata": metadata("payment_intent_data[metadata]"),
+    }  # fmt: skip
+    return web.json_response(sessions.setdefault(name, session))
+
+
+async def list_sessions(request):
+    found = [one for one in sessions.values() if one["payment_intent"] == request.query["payment_intent"]]
+    return web.json_response({"object": "list", "data": found, "has_more": False})
+
+
+async def use_session(request):
+    if (session := sessions.get(request.match_info["id"])) is None:
+        return web.json_response({"error": {"code": "resource_missing"}}, status=404)
+    if request.path.endswith("/expire"):
+        if session["status"] != "open":
+            return web.json_response({"error": {}}, status=400)
+        session |= {"status": "expired", "url": None}
+    return web.json_response(session)
+
+
+async def pay_session(request):
+    session = sessions[request.match_info["id"]]
+    if request.method == "GET" or session["status"] != "open":
+        return web.Response(text="<form method=post><button>Pay</button></form>", content_type="text/html")
+    card = resources.PaymentMethod(type="card", card=CARD)
+    intent = resources.PaymentIntent(
+        session["amount_total"], session["currency"], payment_method=card.id, metadata=session["intent_metadata"]
+    )
+    session |= {"status": "complete", "url": None, "payment_intent": intent.id}
+    resources.PaymentIntent._api_confirm(intent.id)
+    raise web.HTTPSeeOther(session["success_url"])
 
 
 async def put_settings(request):
@@ -54,4 +103,9 @@ if __name__ == "__main__":
     server.app.router.add_post("/_config/settings", put_settings)
     server.app.router.add_post("/_config/disputes", put_dispute)
     server.app.router.add_get("/v1/disputes", list_disputes)
+    server.app.router.add_post("/v1/checkout/sessions", create_session)
+    server.app.router.add_get("/v1/checkout/sessions", list_sessions)
+    server.app.router.add_get("/v1/checkout/sessions/{id}", use_session)
+    server.app.router.add_post("/v1/checkout/sessions/{id}/expire", use_session)
+    server.app.router.add_route("*", "/_config/pay/{id}", pay_session)
     web.run_app(server.app, host="127.0.0.1", port=int(sys.argv[1]), print=None)

@@ -199,3 +199,37 @@ def test_customers_keep_the_instant_withdrawal_in_dev(cluster):
     cluster.post(f"{path}/deposit", amount=500, reference="in")
     cluster.http.post(f"{path}/withdraw", json={"amount": 200, "reference": "out"}, headers=headers).raise_for_status()
     assert cluster.get(path)["available"] == 300
+
+
+def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster, provider, tmp_path):
+    secrets = tmp_path / "stripe.secrets"
+    secrets.write_text(f"api_key = {API_KEY}\nwebhook_secret = {SECRETS[0]}\n")
+    httpx.post(f"{provider}/_config/settings", json={"is_all_old": False}).raise_for_status()
+    flags = ["--payments-stripe-url", provider, "--payments-stripe-secrets-file", secrets]
+    with serve_cluster([[*flags, "--payments-stripe-checkout", "true", "--site-url", "https://a.example"]]) as node:
+        paid, unpaid = Deposit(node), Deposit(node)
+        assert httpx.post(paid.payment["checkout"]).headers["location"] == "https://a.example/console/#/payments"
+        session = json.dumps({"data": {"object": {"object": "checkout.session", "id": paid.intent}}})
+
+        def check_captured():
+            assert (send(node, "stripe", session), paid.available()) == (200, 5000)
+
+        eventually(check_captured)
+        paid.intent = stripe.checkout.Session.retrieve(paid.intent).payment_intent
+        stripe.Refund.create(payment_intent=paid.intent, amount=1000)
+        assert (send(node, "stripe", paid.event("charge")), paid.available()) == (200, 4000)
+        dispute = {"id": "dp_2", "payment_intent": paid.intent, "amount": 500, "status": "lost"}
+        dispute["balance_transactions"] = [{"amount": -500, "currency": "gbp"}]
+        httpx.post(f"{provider}/_config/disputes", json=dispute).raise_for_status()
+        stripe.Refund.create(payment_intent=paid.intent, amount=200)
+        node.post("/v1/payments/reconciliation")
+        assert paid.available() == 3300
+        assert [case["rule"] for case in node.get("/v1/cases", account=paid.payment["account"])["cases"]] == ["chargeback"]
+
+        node.post(f"{unpaid.account}/time-out", hours=24)
+
+        def check_failed():
+            assert node.get(f"{unpaid.account}/payments/{unpaid.payment['payment']}")["status"] == "FAILED"
+
+        eventually(check_failed)
+        assert stripe.checkout.Session.retrieve(unpaid.intent).status == "expired"

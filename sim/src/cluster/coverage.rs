@@ -232,6 +232,7 @@ fn sent(message: &Message) -> Option<Sent> {
         | Message::Policy(_)
         | Message::Standing { .. }
         | Message::Barred { .. }
+        | Message::Forget { .. }
         | Message::Sportsbook(_) => return None,
     })
 }

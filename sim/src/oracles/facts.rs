@@ -251,6 +251,7 @@ impl<'a> Facts<'a> {
             | Message::Policy(_)
             | Message::Standing { .. }
             | Message::Barred { .. }
+            | Message::Forget { .. }
             | Message::Sportsbook(_) => {}
         }
     }

@@ -81,6 +81,7 @@ fn value(message: &Message) -> i128 {
         | Message::Policy(_)
         | Message::Standing { .. }
         | Message::Barred { .. }
+        | Message::Forget { .. }
         | Message::Sportsbook(_) => 0,
     }
 }

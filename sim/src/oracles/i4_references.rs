@@ -387,7 +387,7 @@ fn name(refusal: Refusal) -> &'static str {
         StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
         UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         FillOrKillNotAllowed CashOutPending FinishingOrderRequired
-        MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge
+        MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

@@ -304,6 +304,7 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             | Message::Policy(_)
             | Message::Standing { .. }
             | Message::Barred { .. }
+            | Message::Forget { .. }
             | Message::Sportsbook(_) => {}
         }
     }

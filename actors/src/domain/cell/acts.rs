@@ -22,9 +22,7 @@ impl Cell {
         let mut deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
         if let Command::Admin(command) = &given.command {
             match **command {
-                _ if command.is_about_service_keys() && self.format < format::SERVICE_KEYS => {
-                    return Err(Refusal::WrongState);
-                }
+                _ if self.format < command.format() => return Err(Refusal::WrongState),
                 AdminCommand::FeedHeartbeat { timeout_ms, .. } => {
                     return self.feed_heartbeat(ctx.stamp, given.actor, timeout_ms);
                 }

@@ -64,6 +64,9 @@ impl Cell {
                 self.add_service_key(ctx.stamp, key, name, roles, (hash, grant))?;
             }
             AdminCommand::RevokeServiceKey { key } => self.revoke_service_key(key)?,
+            AdminCommand::SetIdentity { account, identity, gates, check } => {
+                self.set_identity(ctx, account, (identity, gates), check)?;
+            }
             AdminCommand::Note(_) | AdminCommand::FeedHeartbeat { .. } => {}
         }
         Ok(())
@@ -88,6 +91,7 @@ impl Cell {
 
     pub(super) fn set_standing(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, standing: Standing) {
         self.admin.restrictions(account).standing = standing;
+        self.note_closure(ctx.stamp, account, standing);
         // A hedge needs no money from the wallet, so only the market's cell can refuse it.
         self.broadcast(ctx, &Message::Standing { account, standing });
         if standing != Standing::Active {
@@ -139,6 +143,7 @@ impl Cell {
                 AdminOutcome::Staff(self.people().map(view).collect())
             }
             AdminQuery::ServiceKeys => AdminOutcome::ServiceKeys(self.service_keys()),
+            AdminQuery::PendingIdentities => AdminOutcome::PendingIdentities(self.pending_identities()),
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

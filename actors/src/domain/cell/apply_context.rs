@@ -115,6 +115,7 @@ impl Message {
             | Message::Policy(_)
             | Message::Standing { .. }
             | Message::Barred { .. }
+            | Message::Forget { .. }
             | Message::Sportsbook(_)
             | Message::CancelTakenIn { .. } => 0,
         }

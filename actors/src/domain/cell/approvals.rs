@@ -23,6 +23,7 @@ use crate::domain::{
             APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Deed,
             Direction, Movement, Role, StaffId, UNOPPOSED_MS,
         },
+        person::Identity,
         protection::ProtectionChange::{Exclude, TimeOut},
     },
     retries::{
@@ -112,7 +113,10 @@ impl Cell {
                 AdminCommand::ReviewCase { case, ref review } => command
                     .role()
                     .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
-                AdminCommand::RevokeServiceKey { .. } => None,
+                AdminCommand::RevokeServiceKey { .. } | AdminCommand::SetIdentity { check: Some(_), .. } => None,
+                AdminCommand::SetIdentity { account, .. } => {
+                    command.role().filter(|_| self.admin.people.identity(account) == Identity::Rejected)
+                }
                 _ => command.role(),
             }
             .map(Scrutiny::Always),

@@ -2,7 +2,7 @@
 
 use stakehold_raft::machine::Stamp;
 
-use super::Cell;
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
     format,
@@ -15,11 +15,19 @@ use crate::domain::{
 };
 
 impl Cell {
-    pub(super) fn change_login(&mut self, now: Stamp, command: LoginCommand) -> Result<Verdict, Refusal> {
+    pub(super) fn change_login(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        command: LoginCommand,
+    ) -> Result<Verdict, Refusal> {
         if self.format < format::LOGINS {
             return Err(Refusal::WrongState);
         }
-        let LoginCommand { holder, ref asker, ref action } = command;
+        let (now, LoginCommand { holder, asker, action }) = (ctx.stamp, &command);
+        let holder = *holder;
+        if let LoginAction::Person(action) = action {
+            return self.change_person(ctx, holder, asker, action.clone());
+        }
         // A name's cell is not its holder's.
         if matches!(action, LoginAction::ClaimName(_)) {
             return Ok(Verdict::Login(self.logins.apply(now, command)));
@@ -109,6 +117,10 @@ impl Cell {
         Ok(match query {
             LoginQuery::Owner(name) => LoginOutcome::Owner(self.logins.owner(name)),
             LoginQuery::View(holder) => LoginOutcome::View(Box::new(self.login(holder)?)),
+            LoginQuery::Person(account) => self.person(account)?,
+            LoginQuery::Namesakes(mark) => {
+                LoginOutcome::Namesakes(self.admin.people.namesakes.get(&mark).cloned().unwrap_or_default())
+            }
             LoginQuery::Enrolment(holder) => LoginOutcome::Enrolment(self.logins.enrolment(holder)),
             LoginQuery::Factors(holder) => LoginOutcome::Factors(self.logins.factors(holder)),
         })

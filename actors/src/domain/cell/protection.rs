@@ -6,7 +6,10 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{CreditKind, CreditLine, Message, Verdict},
     format,
-    oversight::protection::{ProtectionChange, ProtectionEvent, ProtectionView},
+    oversight::{
+        person::Gate,
+        protection::{ProtectionChange, ProtectionEvent, ProtectionView},
+    },
     records::Record,
     types::{AccountId, MarketId, Minor, Refusal},
 };
@@ -50,6 +53,7 @@ impl Cell {
     /// Checks that the account may send this much more to markets.
     pub(super) fn check_funding(&self, now: Stamp, account: AccountId, amount: Minor) -> Result<(), Refusal> {
         self.protections.require_not_barred(now, account)?;
+        self.admin.people.require(account, Gate::Bets)?;
         let Some((cap, refusal)) = self.protections.cap(now, account) else { return Ok(()) };
         let wallet = self.wallets.get(account).ok_or(Refusal::UnknownAccount)?;
         if wallet.in_markets() + amount > cap { Err(refusal) } else { Ok(()) }

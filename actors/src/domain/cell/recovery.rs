@@ -17,6 +17,7 @@ use crate::domain::{
     oversight::{
         admin::{HOME, StaffId},
         login::Holder,
+        person::Identity,
     },
     retries::{
         content::ANY_CONTENT,
@@ -97,6 +98,11 @@ impl Cell {
         if self.head.id == HOME && later.policy.four_eyes && !self.admin.policy.four_eyes {
             // Refused if the restored state has too few admins to approve anything.
             let _ = self.set_policy(ctx, later.policy);
+        }
+        for (&account, person) in later.people.accounts.iter() {
+            if person.identity == Identity::Rejected && self.wallets.get(account).is_some() {
+                self.admin.people.set_identity(ctx.stamp, account, Identity::Rejected);
+            }
         }
         for (&account, restrictions) in later.accounts.iter() {
             if self.wallets.get(account).is_none() {

@@ -24,7 +24,7 @@
 //! logins                                               if bit 0
 //! administration                                       if bit 1
 //!   staff's totals, requesters of withdrawals          format 12
-//!   feeds' heartbeats, buckets of feeders              format 12
+//!   feeds' heartbeats, buckets of feeders, people      format 12
 //! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4

@@ -73,7 +73,25 @@ pub struct Browsed {
 }
 
 impl Browse {
-    pub(crate) fn validate(&self) -> Result<(), InvalidField> {
+    /// Filters rows that were found before. They have no runners' names.
+    pub fn filter(&self) -> impl Fn(&MarketRow) -> bool {
+        let mut wanted = String::new();
+        push_folded(&mut wanted, &self.text);
+        move |MarketRow { summary, event, .. }| {
+            let id = |category: &Option<Category>| category.as_ref().map(|category| category.id);
+            let mut names = String::new();
+            let all = event.names().chain([&summary.event_name, &summary.name]).filter(|_| !self.text.is_empty());
+            all.for_each(|name| push_folded(&mut names, name));
+            self.sport.is_none_or(|sport| sport == id(&event.sport).unwrap_or(0))
+                && self.competition.is_none_or(|competition| Some(competition) == id(&event.competition))
+                && self.in_play.is_none_or(|in_play| in_play == summary.in_play)
+                && wanted.split_whitespace().all(|word| names.contains(word))
+        }
+    }
+
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
         validation::length("text", &self.text, NAME_CHARS_MAX)?;
         validation::require(self.text.split_whitespace().count() <= WORDS_MAX, "text", "can have at most 8 words")?;
         validation::entries("statuses", self.statuses.len(), FILTER_VALUES_MAX)?;
@@ -87,6 +105,13 @@ impl Place {
     }
 }
 
+impl Found {
+    pub fn place(&self) -> Place {
+        let MarketRow { summary, market_time, .. } = &self.row;
+        Place::new(summary.in_play, *market_time, summary.event, summary.market)
+    }
+}
+
 impl Browsed {
     /// Joins the answers of all cells.
     pub(crate) fn merge(parts: Vec<Self>, limit: u32) -> Self {
@@ -96,10 +121,10 @@ impl Browsed {
             let ids = [&group.sport, &group.competition].map(|category| category.as_ref().map(|category| category.id));
             sums.entry(ids).and_modify(|sum| sum.markets += group.markets).or_insert(group);
         }
-        let place = |Found { row, .. }: &Found| {
-            Place::new(row.summary.in_play, row.market_time, row.summary.event, row.summary.market)
-        };
-        Self { page: Paged::merge(pages, limit, place, |place| place), groups: largest(sums.into_values().collect()) }
+        Self {
+            page: Paged::merge(pages, limit, Found::place, |place| place),
+            groups: largest(sums.into_values().collect()),
+        }
     }
 }
 

@@ -8,4 +8,5 @@ pub mod admin;
 pub mod cases;
 pub mod ledger_log;
 pub mod login;
+pub mod person;
 pub mod protection;

@@ -29,6 +29,11 @@ impl TicketId {
     pub fn new(cell: u16, n: u64) -> Self {
         Self((u64::from(cell) + 1) << 40 | n)
     }
+
+    #[doc(hidden)]
+    pub fn cell(self) -> Option<u16> {
+        (self.0 >> 40).checked_sub(1)?.try_into().ok()
+    }
 }
 
 impl fmt::Display for TicketId {

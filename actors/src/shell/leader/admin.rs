@@ -10,7 +10,7 @@ use super::{
 use crate::{
     domain::{
         command::{Command, Verdict},
-        format::{ADMIN, SERVICE_KEYS},
+        format::ADMIN,
         oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
@@ -74,9 +74,7 @@ impl Direct for AdminRequest {
                 return Ok(leader.replica.read(|cell| cell.query_admin(query)));
             }
             Self::Change { actor, reason, command } => {
-                if command.is_about_service_keys() {
-                    formats::require(&leader.replica, SERVICE_KEYS, "A service key").await?;
-                }
+                formats::require(&leader.replica, command.format(), "This call").await?;
                 attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),

@@ -12,7 +12,7 @@ use crate::{
     api::ApiError,
     domain::{
         command::{Command, Verdict},
-        format::LOGINS,
+        format::{LOGINS, PEOPLE},
         oversight::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
@@ -50,7 +50,8 @@ impl Direct for LoginRequest {
         let replica = &leader.replica;
         match self {
             Self::Change(command) => {
-                formats::require(replica, LOGINS, "A login").await?;
+                let is_of_person = matches!(command.action, LoginAction::Person(_));
+                formats::require(replica, if is_of_person { PEOPLE } else { LOGINS }, "A login").await?;
                 let actor = if let Holder::Account(account) = command.holder { account } else { COMMON_ACTOR };
                 match leader.wallet_command(actor, Command::Login(command.clone())).await? {
                     Verdict::Login(outcome) => Ok(outcome),

@@ -1,4 +1,5 @@
-//! Periodic work for one cell: passivation, the outbox's age, format upgrades, final results, journal retention.
+//! Periodic work for one cell: passivation, the outbox's age, format upgrades, final results, journal retention,
+//! erasure.
 
 use std::{
     sync::{Arc, Weak},
@@ -10,13 +11,23 @@ use stakehold_raft::{Machine, meta::MetaOr, reached, timer};
 
 use super::cell::CellLeader;
 use crate::{
-    domain::{cell::Cell, command::Command, types::MarketId},
+    domain::{
+        cell::Cell,
+        command::Command,
+        oversight::{
+            login::{Asker, Holder, LoginAction, LoginCommand},
+            person::PersonAction,
+        },
+        types::MarketId,
+    },
     shell::replica::{CellReplica, ExchangeHost, RaftProposal, hold::Hold},
 };
 
 const FINALISE_EVERY_TICKS: u64 = 10;
 /// Markets made final at a time.
 const FINALISE_BATCH: usize = 16;
+const ERASE_EVERY_TICKS: u64 = 30 * FINALISE_EVERY_TICKS;
+const ERASE_BATCH: usize = 64;
 
 /// Runs until the host is dropped.
 pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
@@ -41,6 +52,11 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
             }
             if let Some(before) = leader.limits.journal_keep_ms.and_then(|keep| now.checked_sub(keep)) {
                 trim_journal(replica, before);
+            }
+            if let Some(before) = leader.limits.erase_after_ms.and_then(|after| now.checked_sub(after))
+                && tick.is_multiple_of(ERASE_EVERY_TICKS)
+            {
+                erase_closed(replica, before);
             }
         }
         timer::sleep(interval).await;
@@ -81,6 +97,17 @@ fn finalise_settled(replica: &CellReplica, before: u64) {
         tracing::debug!(cell = %replica.id, %market, "was settled long ago: its result is to be final");
         // A market whose proposal fails is found again next time.
         drop(replica.group.propose(MetaOr::Cell(Command::Finalise { market })));
+    }
+}
+
+fn erase_closed(replica: &CellReplica, closed_before: u64) {
+    if replica.group.is_leader() {
+        for account in replica.read(|cell| Vec::from_iter(cell.erasable(closed_before).take(ERASE_BATCH))) {
+            let action = LoginAction::Person(PersonAction::Erase { closed_before });
+            let command = LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action };
+            // An account whose proposal fails is found again next time.
+            drop(replica.group.propose(MetaOr::Cell(Command::Login(Box::new(command)))));
+        }
     }
 }
 

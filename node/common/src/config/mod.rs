@@ -13,6 +13,8 @@ pub mod mesh;
 pub mod origins;
 pub mod otlp;
 pub mod payments;
+#[doc(hidden)]
+pub mod site;
 
 use std::{
     collections::BTreeMap,
@@ -111,6 +113,8 @@ pub struct Config {
     pub forecast: forecast::Forecast,
     pub otlp: otlp::Otlp,
     pub payments: payments::Payments,
+    #[doc(hidden)]
+    pub public: site::Public,
     pub ledger_log: ledger_log::LedgerLog,
     pub log: Log,
 }
@@ -207,6 +211,11 @@ struct Raw {
     forecast: forecast::Forecast,
     otlp: otlp::RawOtlp,
     payments: payments::RawPayments,
+    site: site::Site,
+    registration: site::Registration,
+    mail: site::Mail,
+    identity: site::Identity,
+    privacy: site::Privacy,
     log: ledger_log::RawLog,
 }
 
@@ -385,6 +394,14 @@ impl Config {
             forecast: raw.forecast,
             otlp: raw.otlp.check(base)?,
             payments: raw.payments.check(base)?,
+            public: site::Public {
+                site: raw.site,
+                registration: raw.registration,
+                mail: raw.mail,
+                identity: raw.identity,
+                privacy: raw.privacy,
+            }
+            .check(base, raw.payments.stripe_checkout)?,
             ledger_log: raw.log.ledger_log(base),
             log: raw.log.output,
         })

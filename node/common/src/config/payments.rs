@@ -18,6 +18,8 @@ pub struct Payments {
     pub stripe: Endpoint,
     /// Pays the withdrawals, and takes the deposits unless Stripe does.
     pub generic: Endpoint,
+    /// Whether a deposit at Stripe is a Checkout Session.
+    pub stripe_checkout: bool,
     pub approve_above: Minor,
     pub instant_withdrawals: bool,
     pub staff_payouts: bool,
@@ -37,6 +39,7 @@ pub struct Endpoint {
 pub(super) struct RawPayments {
     stripe_url: String,
     stripe_secrets_file: String,
+    pub stripe_checkout: bool,
     generic_url: String,
     generic_secrets_file: String,
     approve_above: Minor,
@@ -55,6 +58,7 @@ impl RawPayments {
         Ok(Payments {
             stripe: endpoint("payments.stripe_url", &self.stripe_url, &self.stripe_secrets_file)?,
             generic: endpoint("payments.generic_url", &self.generic_url, &self.generic_secrets_file)?,
+            stripe_checkout: self.stripe_checkout,
             approve_above: self.approve_above,
             instant_withdrawals: self.instant_withdrawals,
             staff_payouts: self.staff_payouts,
@@ -64,8 +68,12 @@ impl RawPayments {
     }
 }
 
+pub(super) fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
 /// A provider's answers create money, so plain HTTP is allowed only on loopback.
-fn base_url(key: &str, text: &str) -> Result<String, ConfigError> {
+pub(super) fn base_url(key: &str, text: &str) -> Result<String, ConfigError> {
     let wrong = |value: &str, expected: &str| ConfigError::Conflict {
         key: key.into(),
         value: value.into(),
@@ -74,9 +82,6 @@ fn base_url(key: &str, text: &str) -> Result<String, ConfigError> {
     if text.contains(['@', '?', '#']) {
         return Err(wrong("not shown", "free of credentials and queries; put the API key in the secrets file"));
     }
-    let is_loopback = |host: &str| {
-        host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
-    };
     let is_safe =
         |url: &Url| url.scheme() == "https" || url.scheme() == "http" && url.host_str().is_some_and(is_loopback);
     let url =

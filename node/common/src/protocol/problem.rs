@@ -109,6 +109,7 @@ impl Problem {
             | Refusal::PaymentDecided
             | Refusal::NotClaimant
             | Refusal::Excluded
+            | Refusal::NotVerified
             | Refusal::CoolingOff
             | Refusal::NoPendingIncrease
             | Refusal::ExclusionRunning

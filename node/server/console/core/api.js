@@ -41,7 +41,26 @@ export const token = () => sessionStorage.getItem(TOKEN_KEY);
 /** @param {string} value */
 export const setToken = (value) => sessionStorage.setItem(TOKEN_KEY, value);
 
-export const forgetToken = () => sessionStorage.removeItem(TOKEN_KEY);
+export const isShared = () => token() != null && token() === localStorage.getItem(TOKEN_KEY);
+
+/** Gives the tab's session to the browser's other tabs, and to later ones. */
+export const shareToken = () => localStorage.setItem(TOKEN_KEY, token() ?? "");
+
+export function forgetToken() {
+  if (isShared()) localStorage.removeItem(TOKEN_KEY);
+  sessionStorage.removeItem(TOKEN_KEY);
+}
+
+/** Takes the shared session unless the tab has a token, and starts again when that session is replaced or ended. */
+export function followSharedToken() {
+  const shared = localStorage.getItem(TOKEN_KEY);
+  if (shared && !token()) setToken(shared);
+  addEventListener("storage", ({ key, oldValue }) => {
+    if (key !== TOKEN_KEY || !oldValue || oldValue !== token()) return;
+    sessionStorage.removeItem(TOKEN_KEY);
+    location.reload();
+  });
+}
 
 let renewLogin = async () => false;
 

@@ -1,7 +1,15 @@
 // Formats the API's integers for display.
 
 /** The cluster's currency. It is loaded before any screen is shown. */
-export const currency = { decimals: 2 };
+export const currency = { currency: "", decimals: 2 };
+
+const ODDS_KEY = "stakehold.odds";
+export const ODDS_STYLES = ["Decimal", "Fractional", "American"];
+/** The choice of this browser's user. */
+export let oddsStyle = localStorage.getItem(ODDS_KEY) ?? "Decimal";
+
+/** @param {string} style */
+export const setOddsStyle = (style) => localStorage.setItem(ODDS_KEY, (oddsStyle = style));
 
 const grouped = new Intl.NumberFormat("en-GB");
 const abbreviated = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
@@ -46,8 +54,22 @@ export function shortMoney(minor) {
  * Decimal odds, such as 2.50, 10.5 and 220.
  * @param {number} price In hundredths.
  */
-export function odds(price) {
+export function decimalOdds(price) {
   return price < 1000 ? (price / 100).toFixed(2) : String(price / 100);
+}
+
+/** @param {number} a @param {number} b @returns {number} */
+const divisor = (a, b) => (b ? divisor(b, a % b) : a);
+
+/**
+ * Odds in the chosen style, such as 2.50, 3/2 and +150. Fractions are exact, and American odds below evens are rounded.
+ * @param {number} price In hundredths.
+ */
+export function odds(price) {
+  const gain = Math.round(price) - 100;
+  if (gain > 0 && oddsStyle === "Fractional") return `${gain / divisor(gain, 100)}/${100 / divisor(gain, 100)}`;
+  if (gain > 0 && oddsStyle === "American") return gain >= 100 ? `+${gain}` : `−${Math.round(10000 / gain)}`;
+  return decimalOdds(price);
 }
 
 /** @param {number} basisPoints */

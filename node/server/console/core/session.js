@@ -1,12 +1,14 @@
 // Who is signed in, and how that ends.
 
-import { forgetToken, get, send, token } from "./api.js";
+import { forgetToken, get, isShared, send, token } from "./api.js";
 import { changed, store } from "./store.js";
 
 const IDLE_MINUTES = 30;
 const CHECK_MS = 30000;
 const LOGOUT_TIMEOUT_MS = 4000;
 const INPUTS = ["pointerdown", "pointermove", "keydown", "wheel"];
+/** The time of the last input in any tab of a shared session. */
+const INPUT_KEY = "stakehold.input";
 const FAREWELL_KEY = "stakehold.farewell";
 
 let isLeaving = false;
@@ -56,6 +58,7 @@ export function guardSession() {
   let lastInput = Date.now();
   function endIfIdle() {
     if (Date.now() - lastInput < IDLE_MINUTES * 60000) return;
+    if (isShared() && Date.now() - Number(localStorage.getItem(INPUT_KEY)) < IDLE_MINUTES * 60000) return;
     signOut(`You were signed out after ${IDLE_MINUTES} minutes without input.`);
   }
   function onInput() {
@@ -65,6 +68,9 @@ export function guardSession() {
   }
   for (const type of INPUTS) addEventListener(type, onInput, { capture: true, passive: true });
   setInterval(() => {
+    if (isShared() && lastInput > Number(localStorage.getItem(INPUT_KEY))) {
+      localStorage.setItem(INPUT_KEY, String(lastInput));
+    }
     endIfIdle();
     // The next check repeats a failed read.
     if (!isLeaving) loadMe().catch(() => {});

@@ -1,6 +1,6 @@
 // The 350 valid prices, in hundredths.
 
-import { odds } from "./format.js";
+import { decimalOdds, oddsStyle } from "./format.js";
 import { parseDecimal } from "./parse.js";
 
 /** Each band's highest price and its increment. */
@@ -26,9 +26,14 @@ export function nextTick(price, direction) {
 
 /** @param {string} text */
 export function parsePrice(text) {
+  // "+150" must not become a price of 150.
+  if (oddsStyle !== "Decimal" && /[+\-−/]/.test(text.normalize("NFKC"))) {
+    throw new Error("Enter the price as decimal odds, such as 2.50.");
+  }
   const price = parseDecimal(text, 2, "price");
   if (TICKS.includes(price)) return price;
   const [below, above] = [nextTick(price, -1), nextTick(price, 1)];
   if (below === above) throw new Error("The price must be from 1.01 to 1000.");
-  throw new Error(`${odds(price)} is not a valid price. The nearest are ${odds(below)} and ${odds(above)}.`);
+  const nearest = [below, above].map(decimalOdds).join(" and ");
+  throw new Error(`${decimalOdds(price)} is not a valid price. The nearest are ${nearest}.`);
 }

@@ -7,10 +7,12 @@ import { count, money } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { protectionCards } from "../protection/screen.js";
 import { searchCard, tidy } from "../ui/controls.js";
+import { identityCard, pendingIdentities } from "../ui/identity.js";
 import { button, card, heading, link, notice } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
+import { statement } from "../ui/statement.js";
 import { table } from "../ui/table.js";
-import { balances, openTransfer, statement } from "../ui/wallet.js";
+import { balances, openTransfer } from "../ui/wallet.js";
 import { openCap, openDiscount, openNewAccount } from "./account-forms.js";
 import { loginCards } from "./login.js";
 
@@ -87,7 +89,7 @@ function list(signal, text, filter) {
 export function accountsScreen(root, signal) {
   const create = may("operate") && button("New account", openNewAccount, { class: "button primary" });
   root.append(heading("Accounts", "Choose an account for its statement, transfers and limits.", create),
-    searchCard(signal, "Search by name or number", ["All", "In debt"], list));
+    pendingIdentities(signal), searchCard(signal, "Search by name or number", ["All", "In debt"], list));
 }
 
 /** @type {ConsoleScreen} */
@@ -108,6 +110,6 @@ export function accountDetailScreen(root, signal, [id]) {
     balances(account),
   ], POLL_MS);
   const cases = may("readCases") && card("Cases", caseList(signal, { account: id }, "No case names this account."));
-  root.append(view.element, protection.element, cases || "", loginCards(signal, id),
+  root.append(view.element, identityCard(signal, Number(id)), protection.element, cases || "", loginCards(signal, id),
     card("Statement", lines.element, button("Refresh", done)));
 }

@@ -2,7 +2,7 @@
 
 import { get, write } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
-import { money } from "../core/format.js";
+import { currency, money } from "../core/format.js";
 import { parseMoney } from "../core/parse.js";
 import { on, store, watch } from "../core/store.js";
 import { withFigures } from "../protection/words.js";
@@ -22,7 +22,7 @@ function openPayment(list, done) {
   openForm({
     title,
     action: title,
-    body: field("Amount", input, hint),
+    body: field("Amount", input, `In ${currency.currency}. ${hint}`),
     async submit(reference) {
       const amount = parseMoney(input.value, "amount");
       done(await write("POST", `/accounts/me/payments/${list}`, { amount, reference })
@@ -34,7 +34,7 @@ function openPayment(list, done) {
 /** @param {Payment} payment */
 function checkout({ status, checkout: target, amount }) {
   if (status !== "OPEN") return null;
-  // Stripe's checkout is a secret for its script, which this page may not load.
+  // Without Stripe Checkout, this is a secret for Stripe's script, which this page may not load.
   if (!/^https?:\/\//.test(target ?? "")) return h("small", "muted", "Pay on the operator's own site.");
   return h("a", { class: "button primary", href: target, target: "_blank", rel: "noreferrer" }, `Pay ${money(amount)}`);
 }

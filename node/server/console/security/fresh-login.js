@@ -1,6 +1,6 @@
 // Replaces a session that is too old to withdraw, or to change credentials, roles or the policy.
 
-import { setToken, token } from "../core/api.js";
+import { isShared, setToken, shareToken, token } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { logOut } from "../core/session.js";
 import { store } from "../core/store.js";
@@ -18,7 +18,9 @@ export function renewLogin() {
     /** @param {string} fresh */
     async function done(fresh) {
       const old = token();
+      const wasShared = isShared();
       setToken(fresh);
+      if (wasShared) shareToken();
       reopenStream();
       await logOut(old);
       resolve(true);

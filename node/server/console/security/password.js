@@ -44,16 +44,18 @@ export function openPassword({ path, isOwn, refresh }, { user, has_password }) {
   });
 }
 
-/** @param {(user: string) => void} done @param {Child} other */
-export function redeemForm(done, other) {
-  const [code, password] = [h("input", { autocomplete: "off", spellcheck: "false" }), newPasswordFields()];
+/** @param {(user: string) => void} done @param {Child} other @param {string} [value] The code of a link. */
+export function redeemForm(done, other, value) {
+  const [code, password] = [h("input", { value, autocomplete: "off", spellcheck: "false" }), newPasswordFields()];
+  const source = "From your invitation, or from a reset of your login.";
   return inlineForm({
-    body: [field("One-time code", code, "From your invitation, or from a reset of your login."), password.body],
+    body: [!value && field("One-time code", code, source), password.body],
     action: "Set password",
     other,
     async submit() {
       const body = { code: requiredText(code, "code").replace(/[\s\p{Cf}]/gu, ""), password: password.read() };
-      const denial = "The code is wrong, used or expired, or still waits for approval.";
+      const denial = value ? "This link is used or expired, or a later one has replaced it. Ask for another."
+        : "The code is wrong, used or expired, or still waits for approval.";
       done((await sendAnonymously("/login/reset", body, denial)).user);
     },
   }).element;

@@ -2,6 +2,7 @@
 
 import { send } from "../core/api.js";
 import { h } from "../core/dom.js";
+import { site } from "../core/site.js";
 import { requiredText } from "../ui/controls.js";
 import { field } from "../ui/dialog.js";
 import { inlineForm } from "../ui/form.js";
@@ -33,7 +34,7 @@ export function logInForm({ user, isUserFixed, other, done }) {
   const name = userInput(user, isUserFixed);
   const password = h("input", { type: "password", autocomplete: "current-password", autofocus: isUserFixed });
   const { element } = inlineForm({
-    body: [field("User name", name), field("Password", password)],
+    body: [field(site.registration ? "E-mail or user name" : "User name", name), field("Password", password)],
     action: "Sign in",
     other,
     async submit() {

@@ -2,7 +2,7 @@
 
 import { get, send } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { money, odds } from "../core/format.js";
+import { decimalOdds, money } from "../core/format.js";
 import { parseDecimal, parseMoney } from "../core/parse.js";
 import { nameInput, parsePercent, select } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
@@ -17,7 +17,7 @@ export const STANDARD_TERMS = { NON_HANDICAP: "Standard terms", HANDICAP: "Stand
 function priceFields(market, prices, noun) {
   const rows = market.runners.filter(({ removed }) => removed == null).map(({ runner, name }) => {
     const price = prices.find((known) => known.runner === runner)?.price;
-    return { runner, name, input: decimalInput(price ? odds(price) : "") };
+    return { runner, name, input: decimalInput(price ? decimalOdds(price) : "") };
   });
   const read = () => rows.filter(({ input }) => input.value.trim()).map(({ runner, name, input }) => {
     const price = parseDecimal(input.value, 2, `${noun} of ${name}`);

@@ -5,7 +5,7 @@ import { h } from "../core/dom.js";
 import { dateTime, money, odds, plural, word } from "../core/format.js";
 import { on, watch } from "../core/store.js";
 import { every } from "../core/tasks.js";
-import { badge, empty, heading, link } from "../ui/parts.js";
+import { badge, button, download, empty, heading, link, toastError } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
 import { eachWayText, legName } from "./names.js";
 import { systemName } from "./systems.js";
@@ -40,13 +40,26 @@ export function ticketsScreen(root, signal, [final]) {
   watch(signal, list.redraw);
 }
 
+/**
+ * Saves the proofs of its acceptance and of its latest settlement, for `stakehold verify receipt`.
+ * @param {Ticket} ticket
+ */
+async function saveReceipt({ ticket, settled }) {
+  const path = `/accounts/me/tickets/${ticket}/receipt`;
+  const pages = await Promise.all([get(path), settled && get(path, { at: settled })]);
+  // The third line of a proof has its index.
+  const proofs = new Map(pages.flatMap((page) => page?.proofs ?? []).map((proof) => [proof.split("\n")[2], proof]));
+  download(`ticket-${ticket}.json`, JSON.stringify({ proofs: [...proofs.values()], next: null }));
+}
+
 /** @param {Ticket} ticket */
 function ticketCard(ticket) {
   const { status, paid } = ticket;
   return h("section", { class: "card ticket", "data-key": ticket.ticket },
     h("header", "", h("h2", "", systemName(ticket)),
       h("div", "row", h("small", "muted", `Ticket ${ticket.ticket} · ${dateTime(ticket.placed)}`),
-        badge(word(status), status === "OPEN" ? "warn" : ""))),
+        badge(word(status), status === "OPEN" ? "warn" : ""),
+        button("Receipt", () => saveReceipt(ticket).catch(toastError)))),
     h("ol", "legs", ticket.legs.map(legRow)),
     h("p", "row spread total",
       h("span", "", "Stake ", h("b", "", money(ticket.stake)),

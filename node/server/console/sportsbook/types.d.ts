@@ -25,6 +25,7 @@ interface TicketLeg extends NewLeg {
 }
 
 interface Ticket extends Record<"ticket" | "unit" | "lines" | "stake" | "max_return" | "paid" | "placed", number> {
+  settled: number | null;
   status: "OPEN" | "SETTLED" | "FINAL";
   legs: TicketLeg[];
   sizes: number[];

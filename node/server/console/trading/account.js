@@ -1,13 +1,16 @@
-// The account's balances, results and statement.
+// The account's balances, identity, results and statement.
 
 import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, money } from "../core/format.js";
 import { on, store, watch } from "../core/store.js";
+import { oddsPicker } from "../ui/controls.js";
+import { identityCard } from "../ui/identity.js";
 import { button, card, heading, link, profit, toastError } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
+import { statement } from "../ui/statement.js";
 import { table } from "../ui/table.js";
-import { balances, openTransfer, statement } from "../ui/wallet.js";
+import { balances, openTransfer } from "../ui/wallet.js";
 
 /** @type {ConsoleScreen} */
 export function accountScreen(root, signal) {
@@ -25,11 +28,14 @@ export function accountScreen(root, signal) {
     else openTransfer("withdraw", account(), lines.refresh);
   }
   root.append(
-    heading(account().name || "Account", `Account ${account().account}`,
+    heading(account().name || "Account", `Account ${account().account}`, oddsPicker(lines.redraw),
       (store.me.scopes?.includes("withdraw") ?? true)
         && button("Withdraw", () => withdraw().catch(toastError))),
     figures,
-    h("div", "columns", card("Settled markets", results.element), card("Statement", lines.element)));
+    h("div", "columns top",
+      h("div", "stack", !store.me.scopes && identityCard(signal, account().account),
+        card("Settled markets", results.element)),
+      card("Statement", lines.element)));
 }
 
 /** @param {ClearedMarket[]} rows */

@@ -2,7 +2,7 @@
 
 import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
-import { odds, shortMoney } from "../core/format.js";
+import { decimalOdds, shortMoney } from "../core/format.js";
 import { store } from "../core/store.js";
 import { chart } from "../ui/chart.js";
 import { card, chip, empty, notice } from "../ui/parts.js";
@@ -31,7 +31,7 @@ export function chartView(root, signal, state) {
     const points = [...candles, { ...last, at: range.to }].map(({ at, close }) => [at, close]);
     const marks = [fills(orders, "BACK", range.from), fills(orders, "LAY", range.from)];
     price.draw({
-      ...range, format: odds, fit: true,
+      ...range, format: decimalOdds, fit: true,
       series: [{ name: "Price", kind: "line", colour: "accent", points }, ...marks.filter((own) => own.points.length)],
     });
     volume.draw({

@@ -2,7 +2,7 @@
 
 import { send, write } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { money, odds, word } from "../core/format.js";
+import { decimalOdds, money, odds, word } from "../core/format.js";
 import { canBet, emit } from "../core/store.js";
 import { parsePrice } from "../core/ticks.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
@@ -42,7 +42,7 @@ function reportCancel({ orders }) {
 
 /** @param {import("./market-state.js").MarketState} state @param {Order} order */
 function openEditor(state, order) {
-  const input = decimalInput(odds(order.price));
+  const input = decimalInput(decimalOdds(order.price));
   openForm({
     title: `${word(order.side)} ${state.book.runnerName(order.runner)}`,
     action: "Move",

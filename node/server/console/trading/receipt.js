@@ -5,7 +5,7 @@ import { h } from "../core/dom.js";
 import { clock, count, dateTime, money, odds, word } from "../core/format.js";
 import { every } from "../core/tasks.js";
 import { fact } from "../security/login.js";
-import { button, card, heading, link, notice } from "../ui/parts.js";
+import { button, card, download, heading, link, notice } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { sideBadge } from "./orders.js";
@@ -37,13 +37,6 @@ function readProof(proof) {
     kind, order, account, market, runner, side, reference, origin, treeSize: BigInt(treeSize),
     at: Number(at), price: Number(price), size: Number(size), index: BigInt(index.split(" ")[1]),
   };
-}
-
-/** @param {string} name @param {string[]} proofs */
-function download(name, proofs) {
-  const href = URL.createObjectURL(new Blob([JSON.stringify({ proofs, next: null })], { type: "application/json" }));
-  h("a", { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60000);
 }
 
 /**
@@ -83,7 +76,7 @@ function proofCards(market, { side, sp }, proofs, logs) {
         h("p", "", "This page does not check the signature. Download the receipt, and check it offline:"),
         h("code", "command", `stakehold verify receipt ${file} --key '${key?.replaceAll("'", "'\\''") ?? "KEY"}'`),
         h("p", "", "Compare the key with the one that the operator has published elsewhere.")),
-    ], button("Download", () => download(file, proofs), { class: "button primary" })));
+    ], button("Download", () => download(file, JSON.stringify({ proofs, next: null })), { class: "button primary" })));
 }
 
 /** @type {ConsoleScreen} */

@@ -2,7 +2,7 @@
 
 import { newReference } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
-import { messageOf, money, odds, shortMoney, word } from "../core/format.js";
+import { decimalOdds, messageOf, money, oddsStyle, shortMoney, word } from "../core/format.js";
 import { parseDecimal, parseMoney } from "../core/parse.js";
 import { restore, save } from "../core/saved.js";
 import { canBet, changed, store, watch } from "../core/store.js";
@@ -27,7 +27,7 @@ const OPTIONS = /** @type {const} */ ([
  * @param {number} market @param {number} runner @param {Side} side @param {number} price
  */
 export function prepareSlip(market, runner, side, price) {
-  save("draft", { market, runner, side, price: odds(price), stake: "", reference: newReference() });
+  save("draft", { market, runner, side, price: decimalOdds(price), stake: "", reference: newReference() });
 }
 
 export class Slip {
@@ -89,7 +89,7 @@ export class Slip {
   open(runner, side, price, stake = this.draft?.stake ?? "") {
     this.opener = document.activeElement;
     const { market } = this.state.book.market;
-    this.set({ market, runner, side, price: price ? odds(price) : "", stake });
+    this.set({ market, runner, side, price: price ? decimalOdds(price) : "", stake });
     const input = price ? this.stake : this.price;
     input.focus({ preventScroll: true });
     input.select();
@@ -124,7 +124,7 @@ export class Slip {
   /** @param {number} direction */
   step(direction) {
     try {
-      this.edit({ price: odds(nextTick(parseDecimal(this.price.value || "1", 2, "price"), direction)) });
+      this.edit({ price: decimalOdds(nextTick(parseDecimal(this.price.value || "1", 2, "price"), direction)) });
     } catch (error) {
       this.set(this.draft, messageOf(error));
     }
@@ -151,7 +151,7 @@ export class Slip {
     if (this.stake.value !== draft.stake) this.stake.value = draft.stake;
     const isSp = draft.option === "SP";
     this.price.placeholder = isSp ? "Any" : "";
-    patch(this.fields[0].children[0], isSp ? "Limit" : "Price");
+    patch(this.fields[0].children[0], `${isSp ? "Limit" : "Price"}${oddsStyle === "Decimal" ? "" : ", decimal"}`);
     patch(this.fields[1].children[0], isSp && draft.side === "LAY" ? "Liability" : "Stake");
     for (const { option, box, row } of this.options) {
       box.checked = draft.option === option;

@@ -1,7 +1,7 @@
 // Inputs that forms and lists share.
 
 import { h, patch } from "../core/dom.js";
-import { word } from "../core/format.js";
+import { ODDS_STYLES, oddsStyle, setOddsStyle, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
 import { chip } from "./parts.js";
 
@@ -9,6 +9,17 @@ const TYPING_PAUSE_MS = 250;
 
 /** @param {[value: string | number, label: string][]} options */
 export const select = (options) => h("select", "", options.map(([value, label]) => h("option", { value }, label)));
+
+/** @param {() => void} redraw */
+export function oddsPicker(redraw) {
+  function onchange() {
+    setOddsStyle(picker.value);
+    redraw();
+  }
+  const options = ODDS_STYLES.map((value) => h("option", { value, selected: value === oddsStyle }, `${value} odds`));
+  const picker = h("select", { "aria-label": "Odds format", onchange }, options);
+  return picker;
+}
 
 /** @param {string} [value] */
 export const nameInput = (value) => h("input", { value, autocomplete: "off" });

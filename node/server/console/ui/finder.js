@@ -23,11 +23,14 @@ export class Finder {
     this.onchange();
   }
 
+  query() {
+    const { text, sport, competition, event, inPlay, cursors } = this.choice;
+    return { text, sport, competition, event: event?.event, in_play: inPlay || null, cursor: cursors.at(-1) };
+  }
+
   /** @param {object} query @returns {Promise<FoundMarkets>} */
   load(query) {
-    const { text, sport, competition, event, inPlay, cursors } = this.choice;
-    return get("/catalogue/markets",
-      { text, sport, competition, event: event?.event, in_play: inPlay || null, cursor: cursors.at(-1), ...query });
+    return get("/catalogue/markets", { ...this.query(), ...query });
   }
 
   searchBox() {

@@ -78,5 +78,12 @@ export function toast(text, tone = "good") {
   setTimeout(() => item.remove(), TOAST_MS);
 }
 
+/** @param {string} name @param {string} text */
+export function download(name, text) {
+  const href = URL.createObjectURL(new Blob([text], { type: name.endsWith(".csv") ? "text/csv" : "application/json" }));
+  h("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
 /** @param {unknown} error */
 export const toastError = (error) => toast(messageOf(error), "bad");

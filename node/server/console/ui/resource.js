@@ -58,5 +58,5 @@ export function pagedResource(signal, load, render) {
       button("Previous", () => turn(at.slice(0, -1)), { disabled: !at.length }),
       button("Next", () => turn([...at, next]), { disabled: next == null })),
   ]);
-  return view;
+  return { ...view, restart: () => turn([]) };
 }

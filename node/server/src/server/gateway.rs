@@ -130,6 +130,10 @@ impl Backend for Gateway {
         self.0.feed_counts()
     }
 
+    fn identities_pending(&self) -> Vec<(CellId, u64)> {
+        self.0.identities_pending()
+    }
+
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         self.0.house_totals()
     }

@@ -27,6 +27,7 @@ mod otlp;
 mod payments;
 #[doc(hidden)]
 pub mod seed;
+mod site;
 
 #[doc(inline)]
 pub use stakehold_actors::shell::kernel;

@@ -100,6 +100,9 @@ pub enum StartError {
     LedgerLog(String),
     #[error("{0}")]
     Payments(String),
+    #[error("{0}")]
+    #[doc(hidden)]
+    Site(String),
 }
 
 /// A running node.
@@ -146,6 +149,7 @@ impl Node {
         let keys = encryption_keys(&config).await?;
         let log_settings = ledger_log::Settings::load(&config).map_err(StartError::LedgerLog)?;
         let providers = Providers::load(&config).map_err(StartError::Payments)?;
+        let site = super::site::load(&config, control.is_some()).map_err(StartError::Site)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let authority = cluster::authority(&config, &founding, now)?;
@@ -204,6 +208,7 @@ impl Node {
             approve_unplayed: config.payments.approve_unplayed,
             account_work_ms: config.limits.account_work_ms,
             resting_orders: config.limits.resting_orders,
+            erase_after_ms: Some(config.public.privacy.retention_days * 24 * 3_600_000).filter(|ms| *ms > 0),
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
@@ -245,6 +250,7 @@ impl Node {
         tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
         api.use_access(config.access.clone());
+        api.use_site(site);
         api.limit_work(config.limits.account_work_ms);
         let currency =
             ClusterCurrency { currency: config.exchange_api.currency.clone(), decimals: config.currency_decimals };

@@ -182,6 +182,7 @@ fn banner(args: &DevArgs, published: &Published, first: Option<(FirstBet, &Known
     lines.extend(info.accounts.first().map(|account| link("Bet", &account.token)));
     lines.extend([
         link("Operate", &info.operator_token),
+        format!("  Visit     {}/console/  (its mail is at #/mail)", info.http),
         format!("  Docs      {}/docs", info.http),
         String::new(),
         format!("  API       {}  (described at /openapi.json)", info.http),

@@ -26,7 +26,7 @@ const KEY_FILE_BYTES_MAX: usize = 4 << 10;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VerifyCommand {
-    /// Check that the order and fills of a receipt are in a signed tree, and show them.
+    /// Check that the order and fills, or the ticket, of a receipt are in a signed tree, and show them.
     Receipt {
         /// The receipt, as `ctl log receipt` or the API gives it, or one tlog-proof from it.
         file: PathBuf,
@@ -67,7 +67,7 @@ pub(crate) fn run(command: &VerifyCommand) -> Result<(), String> {
     match command {
         VerifyCommand::Receipt { file, decimals, .. } => {
             decimals.show();
-            let proven = receipt::verify(&read_text(file, RECEIPT_BYTES_MAX)?, &key, &witnesses);
+            let proven = receipt::verify_any(&read_text(file, RECEIPT_BYTES_MAX)?, &key, &witnesses);
             let proven = proven.map_err(|why| format!("{} is not a valid receipt: {why}.", file.display()))?;
             print(if trust.json { receipt_json(&proven) } else { receipt_text(&proven, &signers) })
         }
@@ -108,6 +108,14 @@ fn receipt_text(proven: &[Proven], signers: &str) -> String {
                 let (side, price) = (side_name(fill.side), show::price(fill.price.into()));
                 format!("fill of order {}: {side} {} on runner {} at {price}", fill.order, fill.size, fill.runner)
             }
+            Record::Ticket(ticket) => {
+                let (status, account) = (show::word(ticket.status), ticket.account);
+                let legs = ticket.legs.iter().map(|leg| {
+                    format!("\n  runner {} in market {} at {}", leg.runner, leg.market, show::price(leg.price.into()))
+                });
+                let (stake, paid, legs) = (ticket.stake, ticket.paid, String::from_iter(legs));
+                format!("ticket {} of account {account}, {status}: stake {stake}, paid {paid}{legs}", ticket.ticket)
+            }
             _ => continue,
         };
         let (origin, size) = (show::name(&proof.checkpoint.origin.to_string()), proof.checkpoint.size);
@@ -120,7 +128,8 @@ fn receipt_json(proven: &[Proven]) -> String {
     let leaves = proven.iter().map(|Proven { at, proof, .. }| {
         json!({"index": proof.index, "at": at, "leaf": proof.leaf, "checkpoint": checkpoint_json(&proof.checkpoint)})
     });
-    json!({"order": proven.first().map(|first| first.order), "leaves": Vec::from_iter(leaves)}).to_string()
+    let kind = if proven.iter().any(Proven::is_ticket) { "ticket" } else { "order" };
+    json!({kind: proven.first().map(|first| first.order), "leaves": Vec::from_iter(leaves)}).to_string()
 }
 
 pub(super) fn checkpoint_json(checkpoint: &Checkpoint) -> serde_json::Value {

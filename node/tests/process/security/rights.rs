@@ -36,7 +36,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner trade", "cash_out"),
     ("operator owner read payments support risk auditor", "cash_out_quote"),
     ("operator owner trade", "place_ticket"),
-    ("operator owner read payments support risk auditor", "tickets ticket"),
+    ("operator owner read payments support risk auditor", "tickets ticket ticket_receipt activity"),
     ("operator trader", "set_odds set_offer end_offer"),
     ("operator trader risk auditor", "offer withheld sportsbook"),
     ("operator risk", "set_sportsbook"),
@@ -50,10 +50,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("operator owner withdraw payments", "withdraw request_withdrawal"),
     ("operator owner trade payments", "begin_deposit"),
-    ("operator owner payments support risk auditor", "login keys factors sessions"),
+    ("operator owner payments support risk auditor", "login keys factors sessions identity personal_data"),
     ("operator owner support", "revoke_key end_session end_sessions"),
     ("operator owner", "set_password add_key"),
-    ("owner", "begin_enrolment confirm_enrolment remove_factor renew_recovery_codes"),
+    ("owner", "begin_enrolment confirm_enrolment remove_factor renew_recovery_codes ask_for_check"),
     ("operator staff", "cluster cluster_stats cluster_nodes forecast dev_nodes staff policy approvals reject"),
     ("operator staff", "service_keys"),
     ("operator admin", "add_service_key revoke_service_key"),
@@ -65,12 +65,12 @@ const ALLOWED: &[(&str, &str)] = &[
          remove_runner set_delay_rules add_calendar_entry remove_calendar_entry put_match score open_event suspend_event
          event_in_play postpone_event void_event",
     ),
-    ("operator payments support risk auditor", "accounts payments"),
+    ("operator payments support risk auditor", "accounts payments pending_identities"),
     ("operator payments risk auditor", "audit payment_reconciliation"),
     ("operator payments", "claim_withdrawal release_withdrawal mark_withdrawal_paid"),
     ("operator payments", "deposit set_discount approve_withdrawal reject_withdrawal reconcile_payments"),
     ("operator support", "set_profile disable_login reset_login"),
-    ("operator risk", "set_cap set_standing release_hold open_case confirm_case dismiss_case"),
+    ("operator risk", "set_cap set_identity set_standing release_hold open_case confirm_case dismiss_case"),
     ("operator risk auditor", "cases case"),
     ("operator owner support risk", "set_limit time_out exclude"),
     ("operator owner", "confirm_limits request_return"),
@@ -98,7 +98,8 @@ const ALLOWED: &[(&str, &str)] = &[
 ];
 
 /// These take no token, or check a credential of their own.
-const PUBLIC: &str = "log_in present_factor redeem_reset_code currency stripe_webhook generic_webhook log_status \
+const PUBLIC: &str = "log_in present_factor redeem_reset_code site public_markets register confirm_registration \
+                      ask_for_recovery identity_webhook dev_mail currency stripe_webhook generic_webhook log_status \
                       log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics openapi";
 
 /// What a service key with every role that it can have may not do.
@@ -160,6 +161,7 @@ fn body(route: &str) -> Value {
         "add_staff" => json!({"user": "admin", "roles": []}),
         "add_service_key" => json!({"name": "feed", "roles": []}),
         "feed_heartbeat" => json!({"timeout_ms": 0}),
+        "set_identity" => json!({"identity": "VERIFIED"}),
         "set_roles" => json!({"roles": []}),
         "set_policy" => json!({"four_eyes": true, "payment_threshold": 0, "market_threshold": 0}),
         _ => json!({}),

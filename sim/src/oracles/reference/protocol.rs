@@ -61,6 +61,7 @@ impl Cell {
             | Message::Policy(_)
             | Message::Standing { .. }
             | Message::Barred { .. }
+            | Message::Forget { .. }
             | Message::Sportsbook(_) => {}
         }
     }

@@ -161,6 +161,12 @@ impl Deed {
             }
             AdminCommand::AddServiceKey { key, roles, .. } => of_staff("add_service_key", key).with(roles.to_string()),
             AdminCommand::RevokeServiceKey { key } => of_staff("revoke_service_key", key),
+            AdminCommand::SetIdentity { account, identity, gates, .. } => {
+                let gates = gates.map(|gates| format!(", required for {:?}", gates.list())).unwrap_or_default();
+                Self::new("set_identity")
+                    .about(Holder::Account(*account))
+                    .with(format!("{identity:?}{gates}").to_lowercase())
+            }
             AdminCommand::FeedHeartbeat { .. } => Self::new("feed_heartbeat"),
             AdminCommand::Note(deed) => deed.clone(),
         }
@@ -254,6 +260,7 @@ impl Deed {
             | LoginAction::AddFactor { .. }
             | LoginAction::RemoveFactor { .. }
             | LoginAction::SetRecoveryCodes(_)
+            | LoginAction::Person(_)
             | LoginAction::Redeem { .. } => return None,
         };
         Some(deed.about(holder))

@@ -35,10 +35,12 @@ pub(in crate::domain) use self::{restrictions::Direction, solo::Movement, state:
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
     login::{Digest, Grant, Holder, UserName},
+    person::{Gates, Identity},
 };
 use crate::domain::{
     command::Command,
     containers::paging::Paged,
+    format,
     sportsbook::TicketId,
     types::{AccountId, MarketId, Minor},
 };
@@ -123,6 +125,14 @@ pub enum AdminCommand {
         cell: CellId,
         timeout_ms: u64,
     },
+    /// Without `gates` they stay as they are. A provider's decision has its `check`, and applies only while that is pending.
+    #[doc(hidden)]
+    SetIdentity {
+        account: AccountId,
+        identity: Identity,
+        gates: Option<Gates>,
+        check: Option<u32>,
+    },
 }
 
 impl AdminCommand {
@@ -130,7 +140,7 @@ impl AdminCommand {
         match self {
             Self::Reset { holder, .. } => holder.cell(cells),
             Self::ReopenLog { cell, .. } | Self::FeedHeartbeat { cell, .. } => *cell,
-            Self::SetStanding { account, .. } | Self::ReleaseHold { account } => {
+            Self::SetStanding { account, .. } | Self::ReleaseHold { account } | Self::SetIdentity { account, .. } => {
                 cells.cell_of(kind::ACCOUNT, account.0)
             }
             Self::ReviewCase { case, .. } => case.cell(),
@@ -157,14 +167,23 @@ impl AdminCommand {
             | Self::SetPolicy(_) => Some(Role::Admin),
             Self::FeedHeartbeat { .. } => Some(Role::Trader),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
-            Self::SetStanding { .. } | Self::ReleaseHold { .. } | Self::ReviewCase { .. } => Some(Role::Risk),
+            Self::SetStanding { .. }
+            | Self::ReleaseHold { .. }
+            | Self::ReviewCase { .. }
+            | Self::SetIdentity { .. } => Some(Role::Risk),
             Self::Note(_) => None,
         }
     }
 
-    /// Whether the command needs [`format::SERVICE_KEYS`](crate::domain::format::SERVICE_KEYS).
-    pub(crate) fn is_about_service_keys(&self) -> bool {
-        matches!(self, Self::AddServiceKey { .. } | Self::RevokeServiceKey { .. } | Self::FeedHeartbeat { .. })
+    /// The first format that has this command.
+    pub(crate) fn format(&self) -> u16 {
+        match self {
+            Self::AddServiceKey { .. } | Self::RevokeServiceKey { .. } | Self::FeedHeartbeat { .. } => {
+                format::SERVICE_KEYS
+            }
+            Self::SetIdentity { .. } => format::PEOPLE,
+            _ => format::ADMIN,
+        }
     }
 }
 
@@ -228,6 +247,8 @@ pub enum AdminQuery {
     Available(Vec<AccountId>),
     #[doc(hidden)]
     ServiceKeys,
+    #[doc(hidden)]
+    PendingIdentities,
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -258,6 +279,9 @@ pub enum AdminOutcome {
     /// For [`AdminCommand::FeedHeartbeat`]: when it last expired.
     #[doc(hidden)]
     FeedHeartbeat(Option<Stamp>),
+    /// Since when each has waited.
+    #[doc(hidden)]
+    PendingIdentities(Vec<(Stamp, AccountId)>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

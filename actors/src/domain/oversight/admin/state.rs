@@ -12,6 +12,7 @@ use crate::domain::{
     containers::buckets::Buckets,
     format::OVERSIGHT_SAFEGUARDS,
     money::payments::PaymentNumber,
+    oversight::person::{Gate, People},
     types::{AccountId, EventId, Refusal},
 };
 
@@ -30,6 +31,7 @@ pub(in crate::domain) struct AdminState {
     pub heartbeats: Arc<Heartbeats>,
     /// The service keys that have changed each event or its markets.
     pub feeders: Buckets<EventId, Vec<StaffId>>,
+    pub people: People,
 }
 
 impl AdminState {
@@ -42,7 +44,8 @@ impl AdminState {
     }
 
     pub fn check_payment(&self, now: Stamp, account: AccountId, direction: Direction) -> Result<(), Refusal> {
-        self.accounts.get(&account).map_or(Ok(()), |restrictions| restrictions.check_payment(now, direction))
+        self.accounts.get(&account).map_or(Ok(()), |restrictions| restrictions.check_payment(now, direction))?;
+        self.people.require(account, if direction == Direction::Deposit { Gate::Deposits } else { Gate::Withdrawals })
     }
 
     pub fn restrictions(&mut self, account: AccountId) -> &mut Restrictions {
@@ -57,6 +60,7 @@ impl AdminState {
         self.acts.count() + self.approvals.count() + self.accounts.count() == 0
             && self.policy == Policy::default()
             && *self.heartbeats == Heartbeats::default()
+            && self.people.is_empty()
     }
 
     pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
@@ -66,7 +70,7 @@ impl AdminState {
         iter::once_with(move || plain::write(&small, Vec::new()))
             .chain(self.accounts.chunks())
             .chain(safeguards.into_iter().map(|parts| plain::write(&parts, Vec::new())))
-            .chain(safeguards.into_iter().flat_map(|_| self.feeders.chunks()))
+            .chain(safeguards.into_iter().flat_map(|_| self.feeders.chunks().chain(self.people.chunks())))
     }
 
     pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
@@ -74,12 +78,12 @@ impl AdminState {
         *bytes = rest;
         let (staff, approvals, acts) = (Arc::new(staff), Arc::new(approvals), Arc::new(acts));
         let accounts = Buckets::read(bytes)?;
-        let (mut solo, mut requesters, mut heartbeats, mut feeders) = Default::default();
+        let (mut solo, mut requesters, mut heartbeats, mut feeders, mut people) = Default::default();
         if format >= OVERSIGHT_SAFEGUARDS {
             ((solo, requesters, heartbeats), *bytes) = postcard::take_from_bytes(bytes)?;
-            feeders = Buckets::read(bytes)?;
+            (feeders, people) = (Buckets::read(bytes)?, People::read(bytes)?);
         }
         let (solo, requesters, heartbeats) = (Arc::new(solo), Arc::new(requesters), Arc::new(heartbeats));
-        Ok(Self { policy, staff, approvals, acts, accounts, solo, requesters, heartbeats, feeders })
+        Ok(Self { policy, staff, approvals, acts, accounts, solo, requesters, heartbeats, feeders, people })
     }
 }

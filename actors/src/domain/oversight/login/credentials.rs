@@ -1,4 +1,4 @@
-//! The values that a login stores. `Debug` prints neither secrets nor their hashes.
+//! The values that a login stores. `Debug` prints no name, no secret and no hash of one.
 
 use core::{
     fmt,
@@ -6,7 +6,7 @@ use core::{
 };
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::machine::Stamp;
+use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
 use super::IDLE_MS;
 use crate::domain::{
@@ -17,8 +17,14 @@ use crate::domain::{
 const USER_CHARS_MAX: usize = 100;
 
 /// In lower case. Only ASCII, so that no two names look alike.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserName(String);
+
+impl fmt::Debug for UserName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("UserName(…)")
+    }
+}
 
 impl UserName {
     /// Ignores case and surrounding space.
@@ -27,8 +33,8 @@ impl UserName {
     /// If the name is empty or too long, or has other characters than those of a common email address.
     pub fn new(text: &str) -> Result<Self, InvalidField> {
         let text = text.trim();
-        let is_plain = !text.is_empty() && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"._@+-".contains(&b));
-        validation::require(is_plain, "user", "must consist of ASCII letters, digits and `._@+-`")?;
+        let is_plain = !text.is_empty() && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"._@+-'".contains(&b));
+        validation::require(is_plain, "user", "must consist of ASCII letters, digits and `._@+-'`")?;
         validation::length("user", text, USER_CHARS_MAX)?;
         Ok(Self(text.to_ascii_lowercase()))
     }
@@ -38,7 +44,7 @@ impl UserName {
     }
 
     pub fn key(&self) -> NameKey {
-        NameKey(Digest::of(self.0.as_bytes()))
+        NameKey::of(&self.0)
     }
 }
 
@@ -73,6 +79,14 @@ impl fmt::Debug for Secret {
 pub struct NameKey(Digest);
 
 impl NameKey {
+    pub(in crate::domain) fn of(text: &str) -> Self {
+        Self(Digest::of(text.as_bytes()))
+    }
+
+    pub(in crate::domain) fn cell(&self, cells: Cells) -> CellId {
+        cells.cell_of(kind::USER_NAME, self.prefix())
+    }
+
     /// Evenly distributed.
     pub fn prefix(&self) -> u64 {
         u64::from_le_bytes(std::array::from_fn(|at| self.0.0[at]))

@@ -28,7 +28,10 @@ pub use self::{
     keys::{Grant, KEYS_MAX, Key, KeyKind, NETWORKS_MAX, Scope},
     state::Logins,
 };
-use super::admin::{Actor, HOME, Roles, StaffId, Standing};
+use super::{
+    admin::{Actor, HOME, Roles, StaffId, Standing},
+    person::{Person, PersonAction},
+};
 use crate::domain::{containers::buckets::Keyed, types::AccountId};
 
 /// Sessions per holder. A further login ends the one that would expire first.
@@ -89,7 +92,7 @@ pub enum Asker {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LoginAction {
-    /// Reserves a name for the holder, permanently. It must precede `SetPassword`.
+    /// Reserves a name for the holder, until the holder is erased. It must precede `SetPassword`.
     ClaimName(NameKey),
     /// Also ends the sessions and lifts any lock-out. Factors and keys stay.
     SetPassword {
@@ -171,6 +174,8 @@ pub enum LoginAction {
         code: Digest,
         hash: PasswordHash,
     },
+    #[doc(hidden)]
+    Person(PersonAction),
 }
 
 /// What a node asks of the cell that holds a login or a name. Clients cannot send these.
@@ -187,17 +192,21 @@ pub enum LoginQuery {
     View(Holder),
     Enrolment(Holder),
     Factors(Holder),
+    #[doc(hidden)]
+    Person(AccountId),
+    #[doc(hidden)]
+    Namesakes(NameKey),
 }
 
 impl LoginRequest {
     pub fn cell(&self, cells: Cells) -> CellId {
-        let of_name = |name: &NameKey| cells.cell_of(kind::USER_NAME, name.prefix());
         match self {
             Self::Change(command) => match &command.action {
-                LoginAction::ClaimName(name) => of_name(name),
+                LoginAction::ClaimName(name) | LoginAction::Person(PersonAction::Enlist(name)) => name.cell(cells),
                 _ => command.holder.cell(cells),
             },
-            Self::Read(LoginQuery::Owner(name)) => of_name(name),
+            Self::Read(LoginQuery::Owner(name) | LoginQuery::Namesakes(name)) => name.cell(cells),
+            Self::Read(LoginQuery::Person(account)) => Holder::Account(*account).cell(cells),
             Self::Read(LoginQuery::View(holder) | LoginQuery::Enrolment(holder) | LoginQuery::Factors(holder)) => {
                 holder.cell(cells)
             }
@@ -233,6 +242,10 @@ pub enum LoginOutcome {
         is_first: bool,
     },
     Factors(Vec<Factor>),
+    #[doc(hidden)]
+    Person(Box<Person>),
+    #[doc(hidden)]
+    Namesakes(Vec<AccountId>),
 }
 
 /// A login, without its secrets.

@@ -94,6 +94,35 @@ impl Logins {
         }
     }
 
+    /// The output of the password's hash.
+    pub(in crate::domain) fn password(&self, holder: Holder) -> Option<Digest> {
+        Some(self.holders.get(&holder)?.password.as_ref()?.hash.output)
+    }
+
+    /// With a second factor the lock-out stays, or the owner of a mailbox could guess codes without end.
+    pub(in crate::domain) fn replace_password(&mut self, holder: Holder, hash: PasswordHash) {
+        let Login { password, factors, .. } = self.login(holder);
+        *password = password.take().map(|old| {
+            let mut new = Password::new(old.user, hash);
+            new.lockout = if factors.all.is_empty() { old.lockout.lifted() } else { old.lockout };
+            new
+        });
+    }
+
+    /// Leaves a disabled login that says nothing of its holder, and returns the user name.
+    pub(in crate::domain) fn erase(&mut self, holder: Holder) -> Option<UserName> {
+        let (user, login) = (self.view(holder).user, self.login(holder));
+        login.disable();
+        login.profile = Profile::default();
+        user
+    }
+
+    pub(in crate::domain) fn release_name(&mut self, name: NameKey, holder: Holder) {
+        if self.owner(name) == Some(holder) {
+            self.names.remove(&name);
+        }
+    }
+
     pub fn owner(&self, name: NameKey) -> Option<Holder> {
         self.names.get(&name).copied()
     }
@@ -179,7 +208,7 @@ impl Login {
     /// `None` denies the action.
     fn apply(&mut self, now: Stamp, holder: Holder, own: Option<Digest>, action: LoginAction) -> Option<LoginOutcome> {
         match action {
-            LoginAction::ClaimName(_) => return None,
+            LoginAction::ClaimName(_) | LoginAction::Person(_) => return None,
             LoginAction::SetPassword { user, hash } => self.set_password(now, user, hash, own),
             LoginAction::SetProfile(profile) => self.profile = profile,
             LoginAction::Disable => self.disable(),

@@ -5,6 +5,7 @@
 //! - [`payments`]: deposits and withdrawals through a provider.
 //! - [`logins`]: passwords, keys, sessions and profiles.
 //! - [`sign_in`], [`factors`]: logging in, and second factors.
+//! - [`site`], [`people`]: public pages and registration; identities, personal data and the statement in words.
 //! - [`staff`], [`acts`]: staff and the policy; acts and approvals.
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`markets`], [`new_market`]: definitions and results.
@@ -77,9 +78,13 @@ mod new_market;
 mod order_state;
 pub mod orders;
 pub mod payments;
+#[doc(hidden)]
+pub mod people;
 pub mod protection;
 #[doc(hidden)]
 pub mod sign_in;
+#[doc(hidden)]
+pub mod site;
 pub mod sportsbook;
 #[doc(hidden)]
 pub mod staff;

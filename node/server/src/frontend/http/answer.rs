@@ -90,7 +90,7 @@ impl Api {
             Found::NotANumber(name, text) => {
                 Err(Problem::invalid(format!("The {name} in the path is a whole number, not `{text}`.")))
             }
-            Found::Nothing => match console::serve(&head) {
+            Found::Nothing => match console::serve(&head, self.site().logo.as_ref()) {
                 Some(served) => {
                     at = Some(ROUTES.len());
                     served.map(|reply| (ANONYMOUS, reply))

@@ -14,7 +14,10 @@ use hyper::{
 };
 
 use super::reply::{Reply, wrong_method};
-use crate::protocol::{json, problem::Problem};
+use crate::{
+    frontend::service::site::Logo,
+    protocol::{json, problem::Problem},
+};
 
 /// The `route` label in metrics. Its index follows those of the route table.
 pub(in crate::frontend) const ROUTE_NAME: &str = "console";
@@ -28,10 +31,11 @@ static BY_PATH: LazyLock<BTreeMap<&str, File>> = LazyLock::new(|| {
 });
 
 /// The response, or `None` if the path is not the console's.
-pub(super) fn serve(head: &Parts) -> Option<Result<Reply, Problem>> {
+pub(super) fn serve(head: &Parts, logo: Option<&Logo>) -> Option<Result<Reply, Problem>> {
     let reply = match head.uri.path() {
         "/" | "/console" => redirect(),
         "/docs" | "/docs/" => BY_PATH.get("docs.html")?.reply(&head.headers),
+        "/console/logo" => logo.map(|Logo { media, bytes }| File::of(media, bytes.clone()))?.reply(&head.headers),
         ROOT => BY_PATH.get("index.html")?.reply(&head.headers),
         path => BY_PATH.get(path.strip_prefix(ROOT)?)?.reply(&head.headers),
     };
@@ -46,8 +50,9 @@ fn redirect() -> Reply {
     reply
 }
 
-struct File {
-    bytes: &'static [u8],
+/// A response that is the same for everyone, and that a client can revalidate.
+pub(super) struct File {
+    bytes: Bytes,
     media: &'static str,
     etag: HeaderValue,
 }
@@ -63,15 +68,19 @@ impl File {
             "svg" => "image/svg+xml; charset=utf-8",
             _ => return None,
         };
-        let etag = format!("\"{:016x}\"", xxhash_rust::xxh3::xxh3_64(bytes)).parse().ok()?;
-        Some(Self { bytes, media, etag })
+        Some(Self::of(media, Bytes::from_static(bytes)))
     }
 
-    fn reply(&self, request: &HeaderMap) -> Reply {
+    pub fn of(media: &'static str, bytes: Bytes) -> Self {
+        let etag = format!("\"{:016x}\"", xxhash_rust::xxh3::xxh3_64(&bytes)).parse().expect("visible ASCII");
+        Self { bytes, media, etag }
+    }
+
+    pub fn reply(&self, request: &HeaderMap) -> Reply {
         let mut reply = if self.is_cached(request) {
             Reply::text(StatusCode::NOT_MODIFIED, self.media, "")
         } else {
-            Reply::shared(self.media, Bytes::from_static(self.bytes))
+            Reply::shared(self.media, self.bytes.clone())
         };
         reply.body.headers = Some(Box::new(HeaderMap::from_iter([
             (header::ETAG, self.etag.clone()),

@@ -27,6 +27,15 @@ const SIGN_IN: &[Code] = &[
     (503, "UNAVAILABLE"),
     (504, "OUTCOME_UNKNOWN"),
 ];
+const PUBLIC_FORM: &[Code] = &[
+    UNAUTHORIZED,
+    NOT_FOUND,
+    (408, "BODY_TOO_SLOW"),
+    (413, "BODY_TOO_LARGE"),
+    (429, "TOO_MANY_REQUESTS"),
+    (503, "UNAVAILABLE"),
+    (504, "OUTCOME_UNKNOWN"),
+];
 const CHANGE_REFUSED: Code = (409, "CHANGE_REFUSED");
 const NODE_CHANGE: &[Code] = &[(404, "UNKNOWN_NODE"), CHANGE_REFUSED];
 const LOG_OFF: Code = (404, "LOG_OFF");
@@ -59,6 +68,7 @@ const EXECUTION: &[Refusal] = &[
     StakeLimit,
     LossLimit,
     Excluded,
+    NotVerified,
 ];
 const EVENT: &[Refusal] = &[UnknownEvent, EventTooLarge];
 const OPENING: &[Refusal] =
@@ -103,6 +113,7 @@ const TICKET: &[Refusal] = &[
     StakeLimit,
     LossLimit,
     Excluded,
+    NotVerified,
 ];
 const PERSISTENCE: &[Refusal] = &[PersistenceNotAllowed, StartingPriceNotAvailable, MarketCap];
 const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone, StartingPriceBinding];
@@ -229,6 +240,19 @@ const ROWS: &[Row] = &[
     ("staff_reset_login", &[STAFF, &[TooManyApprovals]], &[FRESH]),
     ("set_standing", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
     ("release_hold", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("site", &[], &[]),
+    ("public_markets", &[], &[NOT_FOUND, (429, "TOO_MANY_REQUESTS")]),
+    ("register", &[], PUBLIC_FORM),
+    ("confirm_registration", &[], PUBLIC_FORM),
+    ("ask_for_recovery", &[], PUBLIC_FORM),
+    ("identity_webhook", &[], WEBHOOK),
+    ("dev_mail", &[], &[NOT_FOUND]),
+    ("identity", &[ACCOUNT], &[]),
+    ("ask_for_check", &[OWN_LOGIN], &[]),
+    ("set_identity", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("pending_identities", &[], &[]),
+    ("personal_data", &[ACCOUNT], &[]),
+    ("activity", &[ACCOUNT], &[]),
     ("staff", &[], &[]),
     ("add_staff", &[&[StaffExists, TooManyStaff, TooManyApprovals]], &[FRESH]),
     ("set_roles", &[STAFF, &[TooManyApprovals]], &[APPROVAL, FRESH]),
@@ -259,23 +283,31 @@ const ROWS: &[Row] = &[
     ("set_profile", &[ACCOUNT], &[]),
     ("add_key", &[OWN_LOGIN], &[FRESH]),
     ("revoke_key", &[OWN_LOGIN], &[]),
-    ("deposit", &[WALLET_CHANGE, PROPOSAL, &[AccountClosed, DepositLimit, Excluded]], &[APPROVAL]),
+    ("deposit", &[WALLET_CHANGE, PROPOSAL, &[AccountClosed, DepositLimit, Excluded, NotVerified]], &[APPROVAL]),
     (
         "withdraw",
-        &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, WithdrawalHeld, TooManyPayments]],
+        &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, NotVerified, WithdrawalHeld, TooManyPayments]],
         &[HELD, APPROVAL, FRESH],
     ),
-    ("begin_deposit", &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[AccountClosed, DepositLimit, Excluded]], &[APPROVAL]),
+    (
+        "begin_deposit",
+        &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[AccountClosed, DepositLimit, Excluded, NotVerified]],
+        &[APPROVAL],
+    ),
     (
         "request_withdrawal",
-        &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[InsufficientFunds, AccountBlocked, WithdrawalHeld]],
+        &[WALLET_CHANGE, PROPOSAL, NEW_PAYMENT, &[InsufficientFunds, AccountBlocked, NotVerified, WithdrawalHeld]],
         &[HELD, APPROVAL, FRESH],
     ),
     ("account_payments", &[ACCOUNT], &[]),
     ("payment", &[&[UnknownPayment]], &[]),
     ("approve_withdrawal", &[&[UnknownPayment, PaymentDecided, OwnProposal]], &[HELD, FRESH]),
     ("reject_withdrawal", &[&[UnknownPayment, PaymentDecided]], &[HELD]),
-    ("claim_withdrawal", &[&[UnknownPayment, PaymentDecided, NotClaimant, AccountBlocked, WithdrawalHeld]], &[HELD]),
+    (
+        "claim_withdrawal",
+        &[&[UnknownPayment, PaymentDecided, NotClaimant, AccountBlocked, NotVerified, WithdrawalHeld]],
+        &[HELD],
+    ),
     ("release_withdrawal", &[&[UnknownPayment, PaymentDecided, NotClaimant]], &[]),
     ("mark_withdrawal_paid", &[&[UnknownPayment, PaymentDecided, NotClaimant]], &[]),
     ("payments", &[], &[]),
@@ -311,6 +343,7 @@ const ROWS: &[Row] = &[
     ("forget_backup", &[], &[]),
     ("resume", &[], &[(409, "PAYMENTS_NOT_RECONCILED")]),
     ("receipt", &[&[UnknownOrder]], LOG_READ),
+    ("ticket_receipt", &[&[UnknownTicket]], LOG_READ),
     ("log_status", &[], &[LOG_OFF, (503, "UNAVAILABLE")]),
     ("log_checkpoint", &[], LOG_READ),
     ("log_entries", &[], LOG_READ),

@@ -5,6 +5,10 @@ use std::net::IpAddr;
 use futures::{StreamExt as _, stream};
 use hyper::StatusCode;
 use stakehold_actors::{
+    api::sportsbook::{BookRequest, BookResponse},
+    domain::sportsbook::TicketId,
+};
+use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{admin::AdminCommand, types::Refusal},
 };
@@ -64,6 +68,7 @@ pub(super) async fn serve(
         LogRoute::Status => return status(log, cells).await,
         LogRoute::Entries => return entries(log, cell()?, tile()?).await,
         LogRoute::Receipt => return receipt(log, authenticated(context)?, input).await,
+        LogRoute::TicketReceipt => return ticket_receipt(log, authenticated(context)?, input).await,
         LogRoute::Reopen => return reopen(log, cell()?, authenticated(context)?, input, request_id).await,
         LogRoute::Checkpoint => (LogQuery::Checkpoint, NOTE),
         LogRoute::Record => (LogQuery::Record { index: input.number("leaf")? }, BYTES),
@@ -118,6 +123,27 @@ async fn entries(log: &dyn LogSource, cell: CellId, mut range: std::ops::Range<u
         if range.is_empty() {
             return Ok(Reply::text(StatusCode::OK, BYTES, bundle));
         }
+    }
+}
+
+/// A ticket is recorded when it is accepted, which is at most its bet delay and a request's deadline after it is placed.
+const ACCEPTANCE_MS: u64 = 60_000;
+
+async fn ticket_receipt(
+    log: &dyn LogSource,
+    context: &mut RequestContext<'_>,
+    input: &Input<'_>,
+) -> Result<Reply, Problem> {
+    let (account, ticket) = (input.account()?, TicketId(input.number("ticket")?));
+    let found = context.call(BookRequest::Ticket { account, ticket }.into()).await?.0;
+    let Response::Sportsbook(found) = found else { return Err(call::unexpected(&found)) };
+    let BookResponse::Ticket(found) = *found else { return Err(Problem::refused(Refusal::UnknownTicket)) };
+    context.prepay(RECEIPT_COST)?;
+    let within = input.query.get("at").map_or(found.placed..=found.placed + ACCEPTANCE_MS, |at| at..=at);
+    let cell = CellId(ticket.cell().ok_or(Problem::refused(Refusal::UnknownTicket))?);
+    match log.ask(cell, LogQuery::TicketReceipt { ticket, within }).await? {
+        LogAnswer::Receipt(receipt) => Ok(Reply::json(200, &receipt)),
+        _ => Err(ApiError::Unavailable.into()),
     }
 }
 

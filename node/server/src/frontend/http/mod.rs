@@ -31,6 +31,7 @@
 //! - [`unread`]: tracks a large response until the client has read it.
 
 pub(super) mod accept;
+mod activity;
 mod admin;
 pub mod answer;
 mod backup;
@@ -52,6 +53,7 @@ mod logins;
 mod members;
 pub mod openapi;
 mod payments;
+mod people;
 pub(super) mod query;
 mod reads;
 pub(super) mod reply;
@@ -60,6 +62,7 @@ mod rights;
 pub mod routes;
 pub mod server;
 mod sign_in;
+mod site;
 mod special;
 pub mod sse;
 mod streams;

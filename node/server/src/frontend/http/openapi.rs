@@ -226,7 +226,8 @@ fn tag(path: &str) -> &'static str {
     // `orders` comes first because order paths also contain `markets`.
     let by_name = ["orders", "markets", "accounts", "catalogue", "staff"].into_iter().find(|tag| path.contains(tag));
     by_name.unwrap_or(match path.split('/').nth(2) {
-        Some("login" | "logout" | "me") => "login",
+        Some("login" | "logout" | "me" | "registrations" | "site") => "login",
+        Some("identities") => "accounts",
         Some("policy" | "approvals" | "acts" | "service-keys" | "feed-heartbeat") => "staff",
         Some("matches") => "markets",
         Some("log") => "log",

@@ -58,8 +58,12 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::SignIn(_)
         | Special::Admin(_)
         | Special::Cases(_)
+        | Special::Site(_)
+        | Special::Person(_)
         | Special::Payments(PaymentRoute::Providers | PaymentRoute::Currency | PaymentRoute::Webhook(_))
-        | Special::Log(LogRoute::Status | LogRoute::Checkpoint | LogRoute::Tile | LogRoute::Receipt)
+        | Special::Log(
+            LogRoute::Status | LogRoute::Checkpoint | LogRoute::Tile | LogRoute::Receipt | LogRoute::TicketReceipt,
+        )
         | Special::Live
         | Special::Ready
         | Special::Metrics

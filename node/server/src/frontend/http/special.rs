@@ -14,14 +14,14 @@ use stakehold_actors::{
 use super::{
     accept, admin, backup, call, cases, cluster, forecast, founding, idempotency,
     input::Input,
-    ledger_log, logins, members, openapi, payments, reads,
+    ledger_log, logins, members, openapi, payments, people, reads,
     reply::{Reply, authenticated},
     routes::{Answer, Special},
-    sign_in,
+    sign_in, site,
     streams::StreamRequest,
 };
 use crate::{
-    frontend::service::{Api, CallError, RequestContext, dev::NodeCommand},
+    frontend::service::{Api, CallError, RequestContext, dev::NodeCommand, login::registration::ACCOUNTS},
     protocol::{
         bounds,
         json::{Empty, accounts, markets, stats::Stats, streams::StreamTicket},
@@ -29,8 +29,6 @@ use crate::{
     },
 };
 
-/// Account numbers that the server chooses have ten digits.
-const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// Attempts to draw an unused account number. Among nine billion, repeated collisions indicate a bug.
 const TRIES: u32 = 8;
 
@@ -129,6 +127,10 @@ impl Api {
             Special::Admin(route) => Box::pin(admin::serve(route, authenticated(context)?, &input, request_id)).await,
             Special::Cases(route) => Box::pin(cases::serve(route, authenticated(context)?, &input, request_id)).await,
             Special::Payments(route) => Box::pin(payments::serve(self, route, &input, headers)).await,
+            Special::Site(route) => Box::pin(site::serve(self, route, &input, Client { headers, address })).await,
+            Special::Person(route) => {
+                Box::pin(people::serve(self, route, authenticated(context)?, &input, request_id)).await
+            }
             Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
             Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
             Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,

@@ -18,7 +18,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::CellId;
 
-use super::{Api, CallError, RequestContext, login::tokens};
+use super::{Api, CallError, RequestContext, login::tokens, mail::Notice};
 
 pub(crate) const ACT_READERS: Roles = Roles::of(&[Role::Risk, Role::Auditor, Role::Admin]);
 /// Staff numbers have six digits.
@@ -213,6 +213,7 @@ impl RequestContext<'_> {
             | AdminCommand::ReopenLog { .. }
             | AdminCommand::AddServiceKey { .. }
             | AdminCommand::FeedHeartbeat { .. }
+            | AdminCommand::SetIdentity { .. }
             | AdminCommand::Note(_) => {}
         }
         Ok(())
@@ -267,6 +268,9 @@ impl RequestContext<'_> {
             Err(CallError::Api(ApiError::ApprovalRequired { approval })) => Some(approval),
             outcome => outcome.map(|()| None)?,
         };
+        if let Holder::Account(account) = holder {
+            self.api.notify(account, Notice::Reset);
+        }
         Ok(IssuedCode { holder, user, code, approval })
     }
 }

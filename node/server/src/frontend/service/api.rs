@@ -11,6 +11,7 @@ use std::{
 
 use futures::future::BoxFuture;
 use hyper::header::HeaderValue;
+use stakehold_actors::{api::payments::PaymentRequest, domain::payments::Flow};
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
     domain::{
@@ -37,10 +38,12 @@ use super::{
     ledger_log::LogService,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
+    mail::Notice,
     membership::Membership,
     metrics::Metrics,
     payments::PaymentSource,
     request_id::Ids,
+    site::Site,
     unread::Unread,
     upload::Uploads,
     work::Budgets,
@@ -113,6 +116,8 @@ pub struct Api {
     /// Set by [`Api::use_backup`].
     pub(super) backup: OnceLock<Arc<dyn BackupSource>>,
     pub(super) ledger_log: LogService,
+    /// Set by [`Api::use_site`].
+    pub(super) site: OnceLock<Site>,
     /// Set by [`Api::use_payments`].
     pub(super) payments: OnceLock<Arc<dyn PaymentSource>>,
     /// Set on a real node.
@@ -169,6 +174,7 @@ impl Api {
             forecast: OnceLock::new(),
             backup: OnceLock::new(),
             ledger_log: LogService::default(),
+            site: OnceLock::new(),
             payments: OnceLock::new(),
             currency: OnceLock::new(),
             staff_payouts: OnceLock::new(),
@@ -301,6 +307,13 @@ impl Api {
         }
         self.metrics.count_commands(&request);
         let is_cash_out = matches!(request, api::Request::CashOut(_));
+        let withdrawal = match request {
+            api::Request::Withdraw { account, amount, .. }
+            | api::Request::Payment(PaymentRequest::Begin { flow: Flow::Withdrawal, account, amount, .. }) => {
+                Some((account, amount))
+            }
+            _ => None,
+        };
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
@@ -312,6 +325,11 @@ impl Api {
             None => self.backend.call_because(call_of(request), reason),
         };
         let outcome = tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown));
+        if let (Some((account, amount)), Ok(_) | Err(ApiError::ApprovalRequired { .. } | ApiError::Unknown)) =
+            (withdrawal, &outcome)
+        {
+            self.notify(account, Notice::Withdrawal(amount));
+        }
         if is_cash_out {
             self.metrics.cash_outs().count(&outcome);
         }

@@ -139,6 +139,12 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The identities that wait for a decision in each local cell.
+    #[doc(hidden)]
+    fn identities_pending(&self) -> Vec<(CellId, u64)> {
+        Vec::new()
+    }
+
     /// The sportsbook's position in each local cell.
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         Vec::new()

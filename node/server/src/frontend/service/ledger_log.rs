@@ -2,7 +2,7 @@
 
 use std::{
     net::IpAddr,
-    ops::Range,
+    ops::{Range, RangeInclusive},
     sync::{Arc, OnceLock},
 };
 
@@ -10,7 +10,10 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::ApiError,
-    domain::types::{AccountId, OrderId},
+    domain::{
+        sportsbook::TicketId,
+        types::{AccountId, OrderId},
+    },
 };
 use stakehold_raft::{CellId, machine::Stamp};
 
@@ -56,6 +59,11 @@ pub(crate) enum LogQuery {
         order: OrderId,
         at: Stamp,
         from: u64,
+    },
+    /// The ticket's first record with a stamp in this range.
+    TicketReceipt {
+        ticket: TicketId,
+        within: RangeInclusive<Stamp>,
     },
 }
 

@@ -3,6 +3,7 @@
 //! - [`attempts`]: the steps of logging in.
 //! - [`sessions`]: checks sessions and keys against a leased copy of that state.
 //! - [`credentials`], [`enrolment`]: change passwords, keys, sessions and second factors.
+//! - [`registration`]: opens accounts and recovers passwords by mail.
 //! - [`tokens`], [`codes`], [`passkeys`]: the secrets that clients present.
 //! - [`gathering`]: batches the renewals of leases.
 //! - [`hasher`]: slow checks on threads of their own.
@@ -18,6 +19,7 @@ mod gathering;
 mod hasher;
 mod passkeys;
 mod passwords;
+pub(crate) mod registration;
 pub(super) mod sessions;
 #[cfg(test)]
 mod tests;
@@ -125,7 +127,12 @@ impl Api {
         self.change_login(holder, Asker::Node, action).await
     }
 
-    async fn change_login(&self, holder: Holder, asker: Asker, action: LoginAction) -> Result<LoginOutcome, ApiError> {
+    pub(super) async fn change_login(
+        &self,
+        holder: Holder,
+        asker: Asker,
+        action: LoginAction,
+    ) -> Result<LoginOutcome, ApiError> {
         self.backend.login(LoginRequest::Change(Box::new(LoginCommand { holder, asker, action }))).await
     }
 

@@ -11,6 +11,7 @@ mod logins;
 mod members;
 pub(crate) mod otlp;
 mod payments;
+mod site;
 mod sportsbook;
 pub(super) mod streams;
 mod threads;
@@ -76,6 +77,7 @@ struct Counts {
     in_flight: AtomicU64,
     feeds: AtomicU64,
     logins: logins::LoginMetrics,
+    site: site::SiteMetrics,
     cash_outs: cash_outs::CashOutMetrics,
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
@@ -121,6 +123,7 @@ impl Metrics {
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
             logins: logins::LoginMetrics::default(),
+            site: site::SiteMetrics::default(),
             cash_outs: cash_outs::CashOutMetrics::default(),
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
@@ -164,6 +167,10 @@ impl Metrics {
     pub(crate) fn watch_node(&self, own: NodeId, clock: Arc<dyn Clock>) -> impl Future<Output = ()> + use<> {
         let counts = self.counts.clone();
         async move { counts.members.watch(own, &*clock).await }
+    }
+
+    pub(super) fn site(&self) -> &site::SiteMetrics {
+        &self.counts.site
     }
 
     pub(super) fn logins(&self) -> &logins::LoginMetrics {
@@ -293,6 +300,7 @@ impl Collector for Counts {
         let work_refusals = self.work_refusals.load(Ordering::Relaxed);
         to.counter("work_refusals", "Requests refused because their sender owes processor time", work_refusals)?;
         self.logins.encode(&mut to)?;
+        self.site.encode(&mut to)?;
         self.cash_outs.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
@@ -325,6 +333,7 @@ impl Collector for Counts {
         })?;
         let armed = feeds.iter().map(|(cell, (armed, _))| (*cell, *armed)).collect();
         for (name, help, counts) in [
+            ("identities_pending", "Identities that wait for staff or the provider", self.backend.identities_pending()),
             ("feed_heartbeats", "Service keys whose heartbeat is armed", armed),
             ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),

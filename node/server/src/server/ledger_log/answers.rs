@@ -1,13 +1,13 @@
 //! The leader's answers about its log: state, checkpoint, tiles, leaves and receipts.
 
 use std::{
-    ops::{ControlFlow, Range},
+    ops::{ControlFlow, Range, RangeInclusive},
     rc::Rc,
 };
 
 use stakehold_actors::{
     api::ledger_log::LogReplica,
-    domain::{records::Record, types::OrderId},
+    domain::{records::Record, sportsbook::TicketId, types::OrderId},
 };
 use stakehold_raft::{CellId, journal::Position, machine::Stamp, plain};
 
@@ -43,6 +43,9 @@ pub(super) async fn answer(worker: &Worker, cell: CellId, query: LogQuery) -> Re
         LogQuery::Leaves(range) => leader.leaves(range).await.map(LogAnswer::Leaves),
         LogQuery::Record { index } => leader.record(index).await.map(LogAnswer::Bytes),
         LogQuery::Receipt { order, at, from } => leader.receipt(order, at, from).await.map(LogAnswer::Receipt),
+        LogQuery::TicketReceipt { ticket, within } => {
+            leader.ticket_receipt(ticket, within).await.map(LogAnswer::Receipt)
+        }
     }
 }
 
@@ -149,8 +152,34 @@ impl Leader<'_> {
         let Some(&(last, _)) = found.last() else {
             return Err(LogError::NotFound(format!("The log has no record of order {order} at the time {at}.")));
         };
-        let checkpoint = self.checkpoint_beyond(last).await?;
+        Ok(OrderReceipt { proofs: self.prove(&replica, found).await?, next: has_more.then_some(last) })
+    }
+
+    async fn ticket_receipt(&self, id: TicketId, within: RangeInclusive<Stamp>) -> Result<OrderReceipt, LogError> {
+        let replica = self.replica(|end| end.at > *within.end() || end.sequence >= self.end.sequence).await?;
+        let (mut found, end) = (Vec::new(), replica.end().sequence);
+        let collect = |position: Position, stored: &[u8]| {
+            let is_it = matches!(plain::read(stored), Ok(Record::Ticket(ticket)) if ticket.ticket == id);
+            if is_it && within.contains(&position.at) {
+                found.extend(replica.leaf(position, stored).map(|leaf| (position.sequence - 1, leaf)));
+            }
+            if position.at > *within.end() || !found.is_empty() {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            }
+        };
+        replica.scan(replica.search(*within.start()).min(end)..end, collect).await?;
+        if found.is_empty() {
+            return Err(LogError::NotFound(format!("The log has no record of ticket {id} at that time.")));
+        }
+        Ok(OrderReceipt { proofs: self.prove(&replica, found).await?, next: None })
+    }
+
+    /// `found` has leaves with their indexes, ascending.
+    async fn prove(&self, replica: &Replica, found: Vec<(u64, String)>) -> Result<Vec<String>, LogError> {
         let indexes: Vec<u64> = found.iter().map(|(index, _)| *index).collect();
+        let checkpoint = self.checkpoint_beyond(indexes.last().copied().unwrap_or_default()).await?;
         let proofs = replica.with_prefix(checkpoint.size, indexes, |tree| {
             let prove = |(index, leaf)| {
                 let path = tree.prove_inclusion(index)?;
@@ -158,7 +187,7 @@ impl Leader<'_> {
             };
             found.into_iter().map(prove).collect()
         });
-        Ok(OrderReceipt { proofs: proofs.await?, next: has_more.then_some(last) })
+        proofs.await
     }
 }
 

@@ -36,6 +36,7 @@ pub async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let keys = encryption_keys(config).await?;
     let log = ledger_log::Settings::load(config).map_err(StartError::LedgerLog)?;
     super::Providers::load(config).map_err(StartError::Payments)?;
+    crate::server::site::load(config, false).map_err(StartError::Site)?;
     let holder = RealDisk::holder(&config.data);
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());

@@ -66,6 +66,11 @@ pub(super) fn membership(config: &Config, cluster: &Arc<Cluster<Cell>>) -> Resul
 
 /// The settings that should be equal on all nodes, where they differ from the defaults.
 fn shared_settings(config: &Config) -> BTreeMap<String, String> {
+    let mut public = config.public.clone();
+    // Only `dev` registers without a mail server, and a node that joins it could not.
+    if public.mail.url.is_empty() {
+        public.registration.countries.clear();
+    }
     let settings = [
         ("default_non_runners", config.default_non_runners.name().to_owned()),
         ("default_firm_delay", config.default_firm_delay.to_string()),
@@ -83,6 +88,7 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("log.witnesses", config.ledger_log.witnesses.clone()),
         ("log.witness_quorum", config.ledger_log.witness_quorum.to_string()),
         ("payments.stripe_url", config.payments.stripe.url.clone().unwrap_or_default()),
+        ("payments.stripe_checkout", config.payments.stripe_checkout.to_string()),
         ("payments.generic_url", config.payments.generic.url.clone().unwrap_or_default()),
         ("payments.stripe_secrets_file", secrets_path(&config.payments.stripe, "stripe.secrets")),
         ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
@@ -109,7 +115,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("forecast.edge_connections", config.forecast.edge_connections.to_string()),
     ];
     let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
-    settings.into_iter().filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
+    let all = settings.into_iter().chain(public.settings());
+    all.filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
 }
 
 /// The full path of a provider's secrets, which a node that joins must have too. `default` if the provider is off.

@@ -35,7 +35,7 @@ pub(super) const REJECTED: &[StatusCode] =
     &[StatusCode::BAD_REQUEST, StatusCode::PAYMENT_REQUIRED, StatusCode::UNPROCESSABLE_ENTITY];
 pub(super) const NOT_FOUND: &[StatusCode] = &[StatusCode::NOT_FOUND];
 
-pub(super) struct Connection {
+pub(in crate::server) struct Connection {
     pub provider: Provider,
     pub webhook_keys: Vec<WebhookKey>,
     url: Url,
@@ -44,7 +44,7 @@ pub(super) struct Connection {
 }
 
 /// A response that is no success.
-pub(super) struct Failure {
+pub(in crate::server) struct Failure {
     pub status: StatusCode,
     /// The body's `error.code`. Its message may quote secrets.
     pub code: Option<String>,
@@ -53,15 +53,20 @@ pub(super) struct Failure {
 }
 
 impl Connection {
-    /// `None` if the provider is off.
-    pub fn open(provider: Provider, endpoint: &Endpoint, timeout: Duration) -> Result<Option<Self>, String> {
+    /// `None` if the provider is off. Its settings begin with `name`.
+    pub fn open(
+        provider: Provider,
+        name: &str,
+        endpoint: &Endpoint,
+        timeout: Duration,
+    ) -> Result<Option<Self>, String> {
         let Some(url) = &endpoint.url else { return Ok(None) };
-        let (path, name) = (endpoint.secrets_file.display(), provider.name());
-        let wrong = |why: String| format!("{path}, which `payments.{name}_secrets_file` names, {why}.");
+        let path = endpoint.secrets_file.display();
+        let wrong = |why: String| format!("{path}, which `{name}_secrets_file` names, {why}.");
         let text = files::read(&endpoint.secrets_file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
         let text = text.ok_or_else(|| wrong("does not exist".into()))?;
         let (authorization, webhook_keys) = parse_secrets(provider, &key_file::plain_text(&text)).map_err(wrong)?;
-        let unusable = |error: anyhow::Error| format!("`payments.{name}_url` cannot be used: {error:#}.");
+        let unusable = |error: anyhow::Error| format!("`{name}_url` cannot be used: {error:#}.");
         let url = Url::parse(url).map_err(|error| unusable(error.into()))?;
         // The HTTP client takes the process's default, which may be set already.
         let _ = Arc::unwrap_or_clone(pki::provider()).install_default();

@@ -3,7 +3,8 @@
 //! - [`generic`] and [`stripe`] are the providers' clients, over [`connection`].
 //! - [`reconcile`] decides when the exchange's payments are compared with the providers' lists.
 
-mod connection;
+mod checkout;
+pub(super) mod connection;
 mod generic;
 mod reconcile;
 mod stripe;
@@ -61,10 +62,15 @@ impl Providers {
     /// Reads the secrets. Calls no provider.
     pub fn load(config: &Config) -> Result<Option<Self>, String> {
         let (settings, mut adapters) = (&config.payments, Vec::<Arc<dyn Adapter>>::new());
-        if let Some(connection) = Connection::open(Provider::Stripe, &settings.stripe, settings.timeout)? {
-            adapters.push(Arc::new(stripe::Stripe(connection)));
+        if let Some(connection) =
+            Connection::open(Provider::Stripe, "payments.stripe", &settings.stripe, settings.timeout)?
+        {
+            let return_url = settings.stripe_checkout.then(|| format!("{}/console/#/payments", config.public.site.url));
+            adapters.push(Arc::new(stripe::Stripe(connection, return_url)));
         }
-        if let Some(connection) = Connection::open(Provider::Generic, &settings.generic, settings.timeout)? {
+        if let Some(connection) =
+            Connection::open(Provider::Generic, "payments.generic", &settings.generic, settings.timeout)?
+        {
             adapters.push(Arc::new(generic::Generic(connection)));
         }
         let Some(first) = adapters.first() else { return Ok(None) };

@@ -1,4 +1,4 @@
-//! The adapter for Stripe. A deposit is a PaymentIntent, and its latest charge has the refunds and disputes.
+//! The adapter for Stripe. A deposit is a PaymentIntent or a [`checkout`] session with one, and its latest charge has the refunds and disputes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,7 @@ use stakehold_raft::seam::Clock as _;
 
 use super::{
     Adapter,
+    checkout::{self, CHECKOUT_KEY, SESSIONS, is_session},
     connection::{Connection, NOT_FOUND, REJECTED},
 };
 use crate::sys::world::SystemClock;
@@ -28,7 +29,7 @@ use crate::sys::world::SystemClock;
 /// Without it, the shape of a response depends on a setting of the Stripe account.
 pub(super) const API_VERSION: &str = "2024-06-20";
 /// The key of a PaymentIntent's metadata that holds the exchange's id.
-const METADATA_KEY: &str = "stakehold_payment";
+pub(super) const METADATA_KEY: &str = "stakehold_payment";
 /// The list has the new PaymentIntents, and then those that these resources name. A cursor within a resource begins with
 /// its name and a colon.
 const REVERSALS: [&str; 3] = ["events", "refunds", "disputes"];
@@ -40,7 +41,8 @@ const EVENTS_KEPT_S: u64 = 29 * 24 * 3_600;
 const WHOLE_CURRENCIES: &str = "BIF CLP DJF GNF JPY KMF KRW MGA PYG RWF VND VUV XAF XOF XPF";
 const THOUSANDTH_CURRENCIES: &str = "BHD JOD KWD OMR TND";
 
-pub(super) struct Stripe(pub Connection);
+/// With the address to which Stripe Checkout returns, if new deposits use it.
+pub(super) struct Stripe(pub Connection, pub Option<String>);
 
 /// Converts between the exchange's minor units and Stripe's.
 #[derive(Clone, Copy)]
@@ -69,22 +71,25 @@ impl Scale {
     }
 }
 
-#[derive(Deserialize)]
-struct Intent {
-    id: String,
-    created: u64,
-    status: String,
-    amount: i64,
-    amount_received: Option<i64>,
-    currency: String,
-    client_secret: Option<String>,
+#[derive(Default, Deserialize)]
+pub(super) struct Intent {
+    pub id: String,
+    pub created: u64,
+    pub status: String,
+    pub amount: i64,
+    pub amount_received: Option<i64>,
+    pub currency: String,
+    pub client_secret: Option<String>,
     #[serde(default)]
-    metadata: BTreeMap<String, Value>,
-    latest_charge: Option<Charge>,
+    pub metadata: BTreeMap<String, Value>,
+    pub latest_charge: Option<Charge>,
+    /// Its own id, where `id` has become that of its session.
+    #[serde(skip)]
+    pub own_id: Option<String>,
 }
 
 #[derive(Deserialize)]
-struct Charge {
+pub(super) struct Charge {
     amount_refunded: i64,
     #[serde(default)]
     disputed: bool,
@@ -139,22 +144,39 @@ struct Event {
 
 /// Newest first.
 #[derive(Deserialize)]
-struct List<T> {
-    data: Vec<T>,
+pub(super) struct List<T> {
+    pub data: Vec<T>,
     has_more: bool,
 }
 
 impl Event {
-    /// The PaymentIntent that the event's object is, or belongs to.
+    /// The PaymentIntent or session that the event's object is, or the PaymentIntent that it belongs to.
     fn intent(&self) -> Option<&str> {
         let object = &self.data["object"];
-        let field = if object["object"] == "payment_intent" { "id" } else { "payment_intent" };
+        let field = if matches!(object["object"].as_str(), Some("payment_intent" | "checkout.session")) {
+            "id"
+        } else {
+            "payment_intent"
+        };
         self.payment_intent.as_deref().or(object[field].as_str())
     }
 }
 
 impl Stripe {
     async fn seen(&self, intent: Intent) -> Result<Seen, Error> {
+        if !intent.metadata.contains_key(CHECKOUT_KEY) {
+            return self.observed(intent).await;
+        }
+        // This copy is older than the session will be, so it is read again.
+        self.seen_in(self.session_of(&intent.id).await?).await
+    }
+
+    pub(super) async fn intent(&self, id: &str) -> Result<Option<Intent>, Error> {
+        let request = self.0.request(Method::GET, &["v1", "payment_intents", id], &[("expand[]", "latest_charge")]);
+        self.0.send(request, NOT_FOUND).await
+    }
+
+    pub(super) async fn observed(&self, intent: Intent) -> Result<Seen, Error> {
         let currency = Currency::new(&intent.currency).ok_or_else(|| self.0.error("sends an unknown currency"))?;
         let scale = Scale::of(currency);
         let is_captured = intent.status == "succeeded";
@@ -162,7 +184,7 @@ impl Stripe {
         if let Some(charge) = intent.latest_charge.filter(|_| is_captured) {
             facts.refunded = scale.incoming(charge.amount_refunded);
             if charge.disputed {
-                let query = [("payment_intent", intent.id.as_str()), ("limit", "100")];
+                let query = [("payment_intent", intent.own_id.as_deref().unwrap_or(&intent.id)), ("limit", "100")];
                 let disputes: List<Dispute> = self.0.get(&["v1", "disputes"], &query).await?;
                 for dispute in disputes.data {
                     let Some(withheld) = dispute.withheld(&intent.currency) else { continue };
@@ -262,17 +284,27 @@ impl Client for Stripe {
         let Some(amount) = Scale::of(payment.currency).outgoing(payment.amount) else {
             return Box::pin(std::future::ready(Ok(None)));
         };
-        let id = payment.id.to_string();
-        let body = self.0.form(&[
-            ("amount", &amount.to_string()),
-            ("currency", &payment.currency.to_string().to_lowercase()),
-            (&format!("metadata[{METADATA_KEY}]"), &id),
-        ]);
-        let request = self.0.request(Method::POST, &["v1", "payment_intents"], &[]).header("idempotency-key", id);
+        let (id, currency) = (payment.id.to_string(), payment.currency.to_string().to_lowercase());
+        let (path, fields): (&[&str], _) = match &self.1 {
+            Some(return_url) => (&SESSIONS, checkout::fields(&id, amount, &currency, return_url)),
+            None => {
+                let names = ["amount".into(), "currency".into(), format!("metadata[{METADATA_KEY}]")];
+                (
+                    &["v1", "payment_intents"],
+                    names.into_iter().zip([amount.to_string(), currency, id.clone()]).collect(),
+                )
+            }
+        };
+        let body = self.0.form(&Vec::from_iter(fields.iter().map(|(name, value)| (&**name, &**value))));
+        let request = self.0.request(Method::POST, path, &[]).header("idempotency-key", id);
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(body);
         Box::pin(async move {
+            let unfit = |_| self.0.error("sends a response that does not fit its API");
             match self.0.call(request).await? {
-                Ok(intent) => self.seen(intent).await.map(Some),
+                Ok(made) if self.1.is_some() => {
+                    self.seen_in(serde_json::from_value(made).map_err(unfit)?).await.map(Some)
+                }
+                Ok(made) => self.seen(serde_json::from_value(made).map_err(unfit)?).await.map(Some),
                 // A stored error would be repeated for a day. If it left a PaymentIntent, no customer can pay that.
                 Err(failure) if REJECTED.contains(&failure.status) || failure.is_replayed => {
                     let (status, code) = (failure.status.as_u16(), failure.code);
@@ -285,12 +317,18 @@ impl Client for Stripe {
     }
 
     fn fetch<'a>(&'a self, key: &'a str) -> Answer<'a, Option<Seen>> {
-        let request = self.0.request(Method::GET, &["v1", "payment_intents", key], &[("expand[]", "latest_charge")]);
-        Box::pin(async move { self.seen_if(self.0.send(request, NOT_FOUND).await?).await })
+        Box::pin(async move {
+            if is_session(key) { self.session(key).await } else { self.seen_if(self.intent(key).await?).await }
+        })
     }
 
     fn cancel<'a>(&'a self, key: &'a str) -> Answer<'a, ()> {
-        let request = self.0.request(Method::POST, &["v1", "payment_intents", key, "cancel"], &[]);
+        let path = if is_session(key) {
+            [&SESSIONS[..], &[key, "expire"]].concat()
+        } else {
+            vec!["v1", "payment_intents", key, "cancel"]
+        };
+        let request = self.0.request(Method::POST, &path, &[]);
         Box::pin(async move { self.0.send::<IgnoredAny>(request, REJECTED).await.map(drop) })
     }
 

@@ -7,7 +7,7 @@ use stakehold_actors::{
 };
 
 use super::{
-    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, protection, show, standing,
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, people, protection, show, standing,
     unexpected,
 };
 use crate::{
@@ -124,12 +124,15 @@ pub enum AccountsCommand {
     Standing(standing::StandingCommand),
     #[command(flatten)]
     Protection(protection::ProtectionCommand),
+    #[command(flatten)]
+    People(people::PeopleCommand),
 }
 
 pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Output, ClientError> {
     match command {
         AccountsCommand::Create { name, id, deposit } => create(session, name, id, deposit).await,
         AccountsCommand::Protection(command) => protection::run(session, command).await,
+        AccountsCommand::People(command) => people::run(session, command).await,
         AccountsCommand::List => list(session).await,
         AccountsCommand::Show { account } => {
             let account = session.account(account, "stakehold ctl accounts show ACCOUNT")?;

@@ -55,6 +55,18 @@ pub enum LogCommand {
         #[arg(long, value_name = "MS", value_parser = parse::id)]
         at: Option<u64>,
     },
+    /// Print the receipt of a ticket, for `stakehold verify receipt`.
+    TicketReceipt {
+        /// The ticket's number.
+        #[arg(value_parser = parse::id)]
+        ticket: u64,
+        /// The ticket's account. Defaults to the token's.
+        #[arg(long, value_parser = parse::account)]
+        account: Option<stakehold_actors::domain::types::AccountId>,
+        /// Prove its settlement instead: the exact time, in milliseconds since the Unix epoch.
+        #[arg(long, value_name = "MS", value_parser = parse::id)]
+        at: Option<u64>,
+    },
     /// Run an audit and save every cell's log, for `stakehold verify export`.
     Export {
         /// Output directory. Must be missing or empty.
@@ -131,6 +143,13 @@ pub(super) async fn run(session: &Session<'_>, command: LogCommand) -> Result<Ou
                     ));
                 }
             }
+        }
+        LogCommand::TicketReceipt { ticket, account, at } => {
+            let account = session.account(account, "stakehold ctl log ticket-receipt TICKET --account ACCOUNT")?;
+            let query = at.map(|at| format!("?at={at}")).unwrap_or_default();
+            let path = format!("/v1/accounts/{account}/tickets/{ticket}/receipt{query}");
+            let receipt: OrderReceipt = rest::read(&download::get(client, &path).await?)?;
+            Ok(Output::with_body(serde_json::to_string_pretty(&receipt).expect("plain data"), &receipt))
         }
         LogCommand::Export { dir } => {
             let checkpoints = download::export(client, &dir).await?;

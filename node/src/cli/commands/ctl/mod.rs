@@ -49,6 +49,7 @@ mod order_details;
 mod orders;
 pub(in crate::cli) mod parse;
 mod payments;
+mod people;
 mod protection;
 mod secrets;
 mod selection;

@@ -273,6 +273,16 @@ fn config(
         // Clients that know no provider must work against `dev` too.
         set("payments.instant_withdrawals".into(), "true".into()),
     ];
+    let site = format!("http{}://127.0.0.1:{}", if args.tls { "s" } else { "" }, ports[&1].0);
+    let public = [
+        ("site.url", site.as_str()),
+        ("site.terms_url", &format!("{site}/docs")),
+        ("site.public_markets", "true"),
+        ("registration.countries", "GB,IE"),
+        ("registration.terms_version", "demo"),
+        ("identity.required_for", "withdrawals"),
+    ];
+    overrides.extend(public.map(|(key, value)| set(key.into(), value.into())));
     for (peer, (_, quic)) in ports.iter().filter(|(peer, _)| **peer != n) {
         overrides.push(set(format!("peers.n{peer}"), format!("127.0.0.1:{quic}")));
     }

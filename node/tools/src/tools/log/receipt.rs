@@ -29,6 +29,20 @@ pub struct Proven {
 /// # Errors
 /// A clause that names the first proof at fault, and its part.
 pub fn verify(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Result<Vec<Proven>, String> {
+    let proven = verify_any(text, key, witnesses)?;
+    if proven[0].is_ticket() { Err("it is that of a ticket".into()) } else { Ok(proven) }
+}
+
+impl Proven {
+    #[doc(hidden)]
+    pub fn is_ticket(&self) -> bool {
+        matches!(self.record, Record::Ticket(_))
+    }
+}
+
+/// As [`verify`], and also for a ticket, whose number is then in [`Proven::order`].
+#[doc(hidden)]
+pub fn verify_any(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Result<Vec<Proven>, String> {
     let proofs = if text.starts_with(PROOF_HEADER) {
         vec![text.to_owned()]
     } else {
@@ -40,7 +54,9 @@ pub fn verify(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Resul
         let place = |why: String| format!("in proof {number} of {}, {why}", proofs.len());
         let next = verify_proof(text, key, witnesses).map_err(place)?;
         match proven.last() {
-            Some(last) if last.order != next.order => return Err(place("the leaf is of another order".into())),
+            Some(last) if (last.order, last.is_ticket()) != (next.order, next.is_ticket()) => {
+                return Err(place("the leaf is of another order".into()));
+            }
             // A repeated fill would count twice.
             Some(last) if last.proof.index >= next.proof.index => {
                 return Err(place("the leaf is repeated or out of order".into()));
@@ -58,12 +74,13 @@ fn verify_proof(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Res
     if !proof.is_valid() {
         return Err(format!("the leaf, its index {} and the hashes do not give the signed root", proof.index));
     }
-    let order = match &record {
-        Record::Order { order, .. } => order.order,
-        Record::Fill(fill) => fill.order,
+    let (order, cell) = match &record {
+        Record::Order { order, .. } => (order.order, order.order.cell()),
+        Record::Fill(fill) => (fill.order, fill.order.cell()),
+        Record::Ticket(ticket) => (OrderId(ticket.ticket.0), ticket.ticket.cell()),
         _ => return Err("the leaf is neither an order nor a fill".into()),
     };
-    if order.cell() != Some(proof.checkpoint.origin.cell.0) {
+    if cell != Some(proof.checkpoint.origin.cell.0) {
         return Err(format!("the checkpoint is not that of the cell of order {order}"));
     }
     Ok(Proven { at, order, record, proof })

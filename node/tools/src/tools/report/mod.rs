@@ -22,7 +22,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 #[doc(hidden)]
-pub use sheet::changes_direction;
+pub use sheet::{changes_direction, quoted};
 
 use self::sheet::{Field, Sheet};
 use super::log::export::{self, ExportError};

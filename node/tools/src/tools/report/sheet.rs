@@ -63,20 +63,23 @@ impl Field {
             Self::Empty => String::new(),
             Self::Plain(text) => text.clone(),
             Self::Sum(amount) => Decimals::shown().format(*amount),
-            // Always quoted, because some spreadsheets split at semicolons.
-            Self::Text(text) => {
-                let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
-                // An apostrophe of the user's is escaped too, so that a program can always remove the first.
-                let prefix = if is_formula || text.starts_with('\'') { "'" } else { "" };
-                let shown = |c: char| match c {
-                    '"' => "\"\"".to_owned(),
-                    c if changes_direction(c) => c.escape_default().to_string(),
-                    c => c.into(),
-                };
-                format!("\"{prefix}{}\"", String::from_iter(text.chars().map(shown)))
-            }
+            Self::Text(text) => quoted(text),
         }
     }
+}
+
+/// A user's text as a field that no spreadsheet runs. It is always quoted, because some split at semicolons.
+#[doc(hidden)]
+pub fn quoted(text: &str) -> String {
+    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
+    // An apostrophe of the user's is escaped too, so that a program can always remove the first.
+    let prefix = if is_formula || text.starts_with('\'') { "'" } else { "" };
+    let shown = |c: char| match c {
+        '"' => "\"\"".to_owned(),
+        c if changes_direction(c) => c.escape_default().to_string(),
+        c => c.into(),
+    };
+    format!("\"{prefix}{}\"", String::from_iter(text.chars().map(shown)))
 }
 
 /// Unicode's `Bidi_Control` characters, and the deprecated controls for mirroring and shaping.

@@ -14,6 +14,7 @@ pub enum LogRoute {
     Record,
     Receipt,
     Reopen,
+    TicketReceipt,
 }
 
 pub(in crate::frontend::http) const BYTES: &str = "application/octet-stream";
@@ -67,6 +68,15 @@ pub(super) const RECEIPT: Route = get(
     ("at", "The time of a later fill or change, in milliseconds. Defaults to the order's `placed`."),
     ("after", "The previous page's `next`."),
 ])
+.answer::<OrderReceipt>();
+
+pub(super) const TICKET_RECEIPT: Route = get(
+    "/v1/accounts/{account}/tickets/{ticket}/receipt",
+    "ticket_receipt",
+    "Prove that a ticket is in the ledger log. Waits up to 3 s for a checkpoint",
+    LogRoute::TicketReceipt,
+)
+.query(&[("at", "The time of a later change, such as its `settled`. Defaults to that of its acceptance.")])
 .answer::<OrderReceipt>();
 
 pub(super) const REOPEN: Route = route(

@@ -26,6 +26,7 @@ mod orders;
 mod payments;
 mod protection;
 mod sign_in;
+pub(super) mod site;
 mod sportsbook;
 mod streams;
 mod tokens;
@@ -132,6 +133,10 @@ pub enum Special {
     Log(LogRoute),
     Payments(PaymentRoute),
     Audit,
+    #[doc(hidden)]
+    Site(site::SiteRoute),
+    #[doc(hidden)]
+    Person(site::PersonRoute),
 }
 
 /// Name and description of a query parameter.
@@ -189,6 +194,12 @@ impl Route {
 
     const fn created<T: ToSchema>(mut self) -> Self {
         self.answer = Answer::Json(201, shape::<T>);
+        self
+    }
+
+    /// The work goes on after the response.
+    const fn accepted(mut self) -> Self {
+        self.answer = Answer::Json(202, shape::<Empty>);
         self
     }
 
@@ -329,6 +340,19 @@ pub static ROUTES: &[Route] = &[
     admin::STAFF_RESET,
     admin::SET_STANDING,
     admin::RELEASE_HOLD,
+    site::SITE,
+    site::MARKETS,
+    site::REGISTER,
+    site::CONFIRM,
+    site::RECOVER,
+    site::WEBHOOK,
+    site::DEV_MAIL,
+    site::PERSON,
+    site::ASK_FOR_CHECK,
+    site::SET_IDENTITY,
+    site::PENDING,
+    site::EXPORT,
+    site::ACTIVITY,
     admin::STAFF,
     admin::ADD_STAFF,
     admin::SET_ROLES,
@@ -401,6 +425,7 @@ pub static ROUTES: &[Route] = &[
     backup::FORGET,
     backup::RESUME,
     ledger_log::RECEIPT,
+    ledger_log::TICKET_RECEIPT,
     ledger_log::STATUS,
     ledger_log::CHECKPOINT,
     ledger_log::ENTRIES,

@@ -145,6 +145,13 @@ pub(super) fn body(name: &str) -> Value {
         "add_staff" => json!({"user": "admin", "roles": ["admin"]}),
         "add_service_key" => json!({"name": "feed", "roles": ["trader"]}),
         "feed_heartbeat" => json!({"timeout_ms": 5000}),
+        "set_identity" => json!({"identity": "VERIFIED", "required_for": ["bets"]}),
+        "register" => json!({
+            "email": "a@example.org", "password": "long enough", "name": "A B", "date_of_birth": "1990-12-31",
+            "country": "GB", "terms_version": "1", "deposit_limit": {"period": "DAY", "amount": 100},
+        }),
+        "confirm_registration" => json!({"link": "unknown", "password": "long enough"}),
+        "ask_for_recovery" => json!({"email": "a@example.org"}),
         "set_roles" => json!({"roles": ["risk"]}),
         "set_policy" => json!({"four_eyes": false, "payment_threshold": 1, "market_threshold": 2}),
         "set_password" | "staff_set_password" => json!({"user": "bot", "password": "long enough"}),
@@ -202,10 +209,13 @@ async fn every_route_answers_as_the_document_says() {
             "reconcile_payments" | "stripe_webhook" | "generic_webhook" => 409,
             "remove_calendar_entry" => 404,
             // The fake has no ledger log.
-            "receipt" | "log_status" | "reopen_log" => 404,
+            "receipt" | "ticket_receipt" | "log_status" | "reopen_log" => 404,
+            // The fake offers the public nothing.
+            "public_markets" | "register" | "confirm_registration" | "ask_for_recovery" => 404,
+            "identity_webhook" => 401,
             "prepare_founding" | "commit_founding" | "log_in" | "present_factor" | "redeem_reset_code" => 401,
             // The operator has no session or factors, and approves nothing.
-            "log_out" | "approve" | "staff_set_password" => 403,
+            "log_out" | "approve" | "staff_set_password" | "ask_for_check" => 403,
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
             "end_session" | "feed_heartbeat" => 400,
             // `case` comes before `open_case`.

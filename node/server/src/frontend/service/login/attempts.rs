@@ -5,7 +5,10 @@ use std::{net::IpAddr, sync::atomic::Ordering::Relaxed, time::Duration};
 use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
-    domain::login::{Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, NameKey, UserName},
+    domain::{
+        login::{Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, NameKey, UserName},
+        person::PersonAction,
+    },
 };
 use tokio::time::Instant;
 
@@ -14,7 +17,7 @@ use super::{
     codes::{self, TOTP_DIGITS},
     passwords, tokens,
 };
-use crate::frontend::service::clients;
+use crate::frontend::service::{clients, mail::Notice};
 
 /// A denial takes at least this long, so that its time does not tell whether the name exists.
 const DENIAL_TIME: Duration = Duration::from_millis(250);
@@ -91,7 +94,7 @@ impl Api {
         .await
     }
 
-    /// Sets a password with a reset code, and returns the user name.
+    /// Sets a password with a reset code or one from a recovery mail, and returns the user name.
     pub(crate) async fn redeem_code(
         &self,
         code: &str,
@@ -100,16 +103,25 @@ impl Api {
     ) -> Result<UserName, LoginError> {
         passwords::check_new(password, self.access())?;
         self.within_budget(address, async {
-            let (holder, code) = tokens::parse(tokens::RESET_CODE, code).ok_or(LoginError::Denied)?;
+            let (reset, recovery) =
+                (tokens::parse(tokens::RESET_CODE, code), tokens::parse(tokens::RECOVERY_CODE, code));
+            let (holder, code) = reset.or(recovery).ok_or(LoginError::Denied)?;
             let hash = self.hash_password(self.enter_hasher()?, password).await?;
-            self.anonymous_step(holder, LoginAction::Redeem { code, hash }).await?;
+            let action = match reset {
+                Some(_) => LoginAction::Redeem { code, hash },
+                None => LoginAction::Person(PersonAction::Recover { code, password: hash }),
+            };
+            self.anonymous_step(holder, action).await?;
+            if let Holder::Account(account) = holder {
+                self.notify(account, Notice::Password);
+            }
             self.read_login(holder).await?.user.ok_or(LoginError::Denied)
         })
         .await
     }
 
     /// Runs a step unless the address has failed too often, and charges it for a denial.
-    async fn within_budget<T>(
+    pub(super) async fn within_budget<T>(
         &self,
         address: IpAddr,
         step: impl Future<Output = Result<T, LoginError>>,

@@ -11,7 +11,7 @@ use stakehold_actors::{
 };
 
 use super::{COMMIT_COST, LoginView, passwords, tokens};
-use crate::frontend::service::{CallError, RequestContext, auth, caller::Reach};
+use crate::frontend::service::{CallError, RequestContext, auth, caller::Reach, mail::Notice};
 
 const APP_KEY_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
 pub(crate) const SUPPORT: Roles = Roles::of(&[Role::Support]);
@@ -47,7 +47,7 @@ impl RequestContext<'_> {
         }
     }
 
-    fn is_own(&self, holder: Holder) -> bool {
+    pub(in crate::frontend::service) fn is_own(&self, holder: Holder) -> bool {
         self.holder() == Some(holder) && !matches!(self.caller().reach, Reach::Key { .. })
     }
 
@@ -72,11 +72,11 @@ impl RequestContext<'_> {
         self.admit_change().await.map(|()| asker)
     }
 
-    fn own_asker(&self) -> Asker {
+    pub(in crate::frontend::service) fn own_asker(&self) -> Asker {
         self.caller().session().map_or(Asker::Token, |proof| Asker::Session(proof.hash))
     }
 
-    async fn admit_change(&mut self) -> Result<(), CallError> {
+    pub(in crate::frontend::service) async fn admit_change(&mut self) -> Result<(), CallError> {
         self.charge(COMMIT_COST)?;
         self.admit()?;
         self.confirm_token().await
@@ -89,11 +89,14 @@ impl RequestContext<'_> {
         asker: Asker,
         action: LoginAction,
     ) -> Result<LoginOutcome, CallError> {
-        let is_token = asker == Asker::Token;
+        let (is_token, notice) = (asker == Asker::Token, Notice::of(&action));
         let outcome = self.api.change_login(holder, asker, action).await.map_err(|error| match error {
             ApiError::Forbidden if is_token => invalid(DISABLED),
             error => error.into(),
         })?;
+        if let (Holder::Account(account), Some(notice), false) = (holder, notice, outcome == LoginOutcome::Denied) {
+            self.api.notify(account, notice);
+        }
         self.api.renew_lease(holder).await;
         Ok(outcome)
     }

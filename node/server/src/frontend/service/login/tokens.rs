@@ -13,6 +13,8 @@ use crate::frontend::service::auth;
 pub const SESSION: &str = "sh_ses_";
 pub const API_KEY: &str = "sh_key_";
 pub const RESET_CODE: &str = "sh_reset_";
+#[doc(hidden)]
+pub const RECOVERY_CODE: &str = "sh_recover_";
 /// Stands for a correct password until the second factor arrives.
 pub const TICKET: &str = "sh_login_";
 

@@ -77,7 +77,7 @@ impl From<Refusal> for Failure {
             R::PersistenceNotAllowed => Flaw::InvalidPersistenceType.into(),
             R::StartingPriceNotAvailable => Flaw::MarketNotOpenForBspBetting.into(),
             R::StartingPriceBinding => Flaw::InvalidBidType.into(),
-            R::AccountBlocked | R::AccountClosed | R::Excluded => Cause::InvalidAccountState.into(),
+            R::AccountBlocked | R::AccountClosed | R::Excluded | R::NotVerified => Cause::InvalidAccountState.into(),
             // This API has no cash-out.
             R::NothingToCashOut | R::ValueTooLow | R::ExposureWouldRise | R::CashOutTooLarge => {
                 Cause::ErrorInMatcher.into()

@@ -102,6 +102,8 @@ fn query(name: &str, fixtures: &Fixtures) -> String {
         "markets" | "catalogue_events" | "browse_markets" => "?text=absent&limit=200".into(),
         "cleared_markets" | "account_payments" | "tickets" | "all_odds" => "?limit=200".into(),
         "cleared_orders" | "market_orders" | "trades" | "statement" => "?limit=1000".into(),
+        "public_markets" => "?text=absent".into(),
+        "activity" => "?limit=200".into(),
         "prices" => "?bucket_ms=1000".into(),
         "events" => "?cursor=start".into(),
         "stream" => {
@@ -147,7 +149,14 @@ fn body(route: &Route, market: u64, fixtures: &Fixtures) -> Result<Body, ClientE
         "present_factor" => json!({ "ticket": "unknown", "code": "000000" }),
         "begin_enrolment" => json!({ "kind": "TOTP" }),
         "confirm_enrolment" => json!({ "code": "000000" }),
-        "generic_webhook" | "stripe_webhook" => json!({ "padding": vec![0; 100_000] }),
+        "register" => json!({
+            "email": "neighbour@example.invalid", "password": password, "name": "N".repeat(100),
+            "date_of_birth": "1990-12-31", "country": fixtures.registration["countries"][0].as_str().unwrap_or("GB"),
+            "terms_version": fixtures.registration["terms_version"].as_str().unwrap_or("1"),
+        }),
+        "confirm_registration" => json!({ "link": "A".repeat(50_000), "password": password }),
+        "ask_for_recovery" => json!({ "email": "neighbour@example.invalid" }),
+        "generic_webhook" | "stripe_webhook" | "identity_webhook" => json!({ "padding": vec![0; 100_000] }),
         "add_key" => json!({ "name": "neighbour" }),
         name if route.has_body => {
             return Err(ClientError::Setup(format!("`bench` has no request for the operation `{name}`.")));

@@ -1,0 +1,204 @@
+//! The people behind accounts: what they gave when they registered, and whether it has been verified.
+//!
+//! A [`Person`] lives in the account's cell, and is written to no record of the journal. Registering takes three steps,
+//! each of which can be repeated:
+//!
+//! 1. The address is claimed as a user name. If it is claimed already, the registration goes on with that account
+//!    number, so that a crash leaves no address stuck and two registrations meet in one cell.
+//! 2. [`PersonAction::Enlist`] adds the account to those with the same name and date of birth, in the cell of that hash.
+//! 3. [`PersonAction::Register`] creates the wallet, the login and the person together, unless the account exists.
+
+use core::fmt;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::machine::Stamp;
+
+use super::{
+    login::{Digest, NameKey, PasswordHash, UserName},
+    protection::Period,
+};
+use crate::domain::{
+    containers::buckets::Buckets,
+    listing::browse::push_folded,
+    types::{AccountId, Minor, Refusal},
+};
+
+/// Accounts with one name and date of birth.
+pub(in crate::domain) const NAMESAKES_MAX: usize = 32;
+/// The life of a code that recovers a password.
+pub const RECOVERY_MS: u64 = 3_600_000;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Identity {
+    #[default]
+    Unverified,
+    Pending,
+    Verified,
+    /// Neither deposits nor bets, whatever the [`Gates`] say.
+    Rejected,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Gate {
+    Deposits,
+    Bets,
+    Withdrawals,
+}
+
+/// What needs a verified identity.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gates(u8);
+
+impl Gates {
+    pub const ALL: [Gate; 3] = [Gate::Deposits, Gate::Bets, Gate::Withdrawals];
+
+    pub fn has(self, gate: Gate) -> bool {
+        self.0 & 1 << gate as u8 != 0
+    }
+
+    pub fn list(self) -> Vec<Gate> {
+        Self::ALL.into_iter().filter(|gate| self.has(*gate)).collect()
+    }
+}
+
+impl FromIterator<Gate> for Gates {
+    fn from_iter<I: IntoIterator<Item = Gate>>(gates: I) -> Self {
+        Self(gates.into_iter().fold(0, |all, gate| all | 1 << gate as u8))
+    }
+}
+
+/// Personal data. `Debug` prints none of it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Details {
+    pub email: UserName,
+    pub name: String,
+    /// As `1990-12-31`.
+    pub born: String,
+    pub country: String,
+    /// Stored, because a later release may fold names differently.
+    pub mark: NameKey,
+}
+
+impl Details {
+    /// The mark is a hash of the date of birth and the first and last words of the name, in either order.
+    pub fn new(email: UserName, name: String, born: String, country: String) -> Self {
+        let mut folded = String::new();
+        push_folded(&mut folded, &name.replace(['\'', '’'], ""));
+        let words = Vec::from_iter(folded.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()));
+        let mut ends = [words.first(), words.last()].map(|word| word.copied().unwrap_or_default());
+        ends.sort_unstable();
+        // No user name has a space.
+        Self { mark: NameKey::of(&format!("{} {born}", ends.join(" "))), email, name, born, country }
+    }
+}
+
+impl fmt::Debug for Details {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Details(…)")
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Registration {
+    pub details: Details,
+    /// The version that was accepted.
+    pub terms: String,
+    pub password: PasswordHash,
+    pub deposit_limit: Option<(Period, Minor)>,
+}
+
+/// An account that the operator has created has the default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Person {
+    /// `None` once erased.
+    pub details: Option<Details>,
+    /// When it registered, and the version of the terms.
+    pub accepted: Option<(Stamp, String)>,
+    pub identity: Identity,
+    pub gates: Gates,
+    /// Counts the checks, so that a provider's answer to an earlier one decides nothing.
+    pub check: u32,
+    /// Earlier accounts with the same name and date of birth. If there are any, only staff can verify this one.
+    pub namesakes: Vec<AccountId>,
+    pub is_erased: bool,
+    pub(in crate::domain) attempt: u64,
+    pub(in crate::domain) recovery: Option<Recovery>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::domain) struct Recovery {
+    pub code: Digest,
+    /// The code ends with this password.
+    pub password: Digest,
+    pub expires: Stamp,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PersonAction {
+    /// Answers with all accounts that have this [mark](Details::mark), or is denied if they are too many.
+    Enlist(NameKey),
+    /// `attempt` is a random number, by which a repetition is told from a second use of the link.
+    Register { registration: Box<Registration>, gates: Gates, namesakes: Vec<AccountId>, attempt: u64 },
+    /// Makes an unverified identity pending.
+    AskForCheck,
+    /// Stores the hash of a code for [`Recover`](Self::Recover), in place of any other.
+    BeginRecovery(Digest),
+    /// Sets a password and ends the sessions. Second factors stay, and with them any lock-out.
+    Recover { code: Digest, password: PasswordHash },
+    /// Erases the personal data if the account was closed before this time, and has no money.
+    Erase { closed_before: Stamp },
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::domain) struct People {
+    pub accounts: Buckets<AccountId, Person>,
+    /// The accounts of all cells, by their mark.
+    pub namesakes: Buckets<NameKey, Vec<AccountId>>,
+    /// Since when each identity has been pending.
+    pub pending: Buckets<AccountId, Stamp>,
+    /// When each account was closed, until it is erased or reopened.
+    pub closed: Buckets<AccountId, Stamp>,
+}
+
+impl People {
+    pub fn require(&self, account: AccountId, gate: Gate) -> Result<(), Refusal> {
+        let is_barred = self.accounts.get(&account).is_some_and(|person| match person.identity {
+            Identity::Verified => false,
+            Identity::Rejected if gate != Gate::Withdrawals => true,
+            Identity::Unverified | Identity::Pending | Identity::Rejected => person.gates.has(gate),
+        });
+        if is_barred { Err(Refusal::NotVerified) } else { Ok(()) }
+    }
+
+    pub fn identity(&self, account: AccountId) -> Identity {
+        self.accounts.get(&account).map_or(Identity::Unverified, |person| person.identity)
+    }
+
+    pub fn set_identity(&mut self, now: Stamp, account: AccountId, identity: Identity) {
+        let person = self.accounts.get_or_default(account);
+        if std::mem::replace(&mut person.identity, identity) == identity {
+            return;
+        }
+        if identity == Identity::Pending {
+            person.check += 1;
+            self.pending.insert(account, now);
+        } else {
+            self.pending.remove(&account);
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.accounts.count() + self.namesakes.count() + self.closed.count() == 0
+    }
+
+    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        self.accounts.chunks().chain(self.namesakes.chunks()).chain(self.pending.chunks()).chain(self.closed.chunks())
+    }
+
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+        let (accounts, namesakes) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
+        Ok(Self { accounts, namesakes, pending: Buckets::read(bytes)?, closed: Buckets::read(bytes)? })
+    }
+}

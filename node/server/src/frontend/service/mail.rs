@@ -1,0 +1,179 @@
+//! Sends mail in the background, so that no request waits for the mail server. Unsent mail is lost when the node stops.
+
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use futures::future::BoxFuture;
+use stakehold_actors::domain::{
+    decimals::Decimals,
+    login::{LoginAction, UserName},
+    types::{AccountId, Minor},
+};
+use tokio::sync::Semaphore;
+
+use super::{Api, site::Allowance};
+pub(crate) use crate::protocol::json::site::Letter;
+
+/// Mails of each [`Kind`] that can wait.
+const WAITING_MAX: usize = 1_000;
+const CONNECTIONS_MAX: usize = 4;
+/// The pauses between the attempts.
+const PAUSES_S: [u64; 7] = [2, 5, 15, 60, 120, 300, 600];
+/// Each recipient gets this many mails at once, and then one in this many seconds.
+const REQUESTED_PER_RECIPIENT: (u32, u32) = (8, 600);
+const NOTICES_PER_RECIPIENT: (u32, u32) = (20, 60);
+const DEV_LETTERS_MAX: usize = 100;
+
+pub(crate) struct Undelivered {
+    /// Names no person.
+    pub why: String,
+    pub is_final: bool,
+}
+
+pub(crate) trait Postman: Send + Sync + 'static {
+    fn deliver<'a>(&'a self, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>>;
+}
+
+/// Keeps the latest mail of all nodes in this process.
+pub(crate) struct DevOutbox;
+
+impl DevOutbox {
+    /// Newest first.
+    pub fn letters() -> MutexGuard<'static, VecDeque<Letter>> {
+        static LETTERS: Mutex<VecDeque<Letter>> = Mutex::new(VecDeque::new());
+        LETTERS.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Postman for DevOutbox {
+    fn deliver<'a>(&'a self, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>> {
+        let mut letters = Self::letters();
+        letters.push_front(letter.clone());
+        letters.truncate(DEV_LETTERS_MAX);
+        Box::pin(std::future::ready(Ok(())))
+    }
+}
+
+/// Each has limits of its own, so that a stranger cannot crowd out the notices of a theft.
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    /// Anyone can cause it.
+    Requested,
+    Notice,
+}
+
+pub(super) struct Mailer {
+    postman: Arc<dyn Postman>,
+    connections: Semaphore,
+    limits: [(Arc<Semaphore>, Allowance); 2],
+}
+
+impl Mailer {
+    pub fn new(postman: Arc<dyn Postman>) -> Self {
+        let limits = [REQUESTED_PER_RECIPIENT, NOTICES_PER_RECIPIENT];
+        let limits = limits.map(|rate| (Arc::new(Semaphore::new(WAITING_MAX)), Allowance::new(rate)));
+        Self { postman, connections: Semaphore::new(CONNECTIONS_MAX), limits }
+    }
+
+    async fn deliver(&self, letter: &Letter) -> Result<(), Undelivered> {
+        let mut pauses = PAUSES_S.into_iter();
+        loop {
+            let connection = self.connections.acquire().await;
+            let Err(failure) = self.postman.deliver(letter).await else { return Ok(()) };
+            drop(connection);
+            let Some(pause) = pauses.next().filter(|_| !failure.is_final) else { return Err(failure) };
+            tracing::info!(why = failure.why, "a mail is sent again later");
+            tokio::time::sleep(Duration::from_secs(pause)).await;
+        }
+    }
+}
+
+/// Addresses that differ only in a `+tag` reach one mailbox.
+pub(super) fn mailbox(address: &UserName) -> u64 {
+    let (local, domain) = address.as_str().split_once('@').unwrap_or_default();
+    xxhash_rust::xxh3::xxh3_64(format!("{}@{domain}", local.split('+').next().unwrap_or(local)).as_bytes())
+}
+
+/// What an account's holder is told of.
+#[derive(Clone, Copy)]
+pub(super) enum Notice {
+    Password,
+    Factors,
+    Key,
+    Reset,
+    Withdrawal(Minor),
+}
+
+impl Notice {
+    pub fn of(action: &LoginAction) -> Option<Self> {
+        match action {
+            LoginAction::SetPassword { .. } => Some(Self::Password),
+            LoginAction::AddFactor { .. } | LoginAction::RemoveFactor { .. } | LoginAction::SetRecoveryCodes(_) => {
+                Some(Self::Factors)
+            }
+            LoginAction::AddKey { .. } => Some(Self::Key),
+            _ => None,
+        }
+    }
+}
+
+impl Api {
+    /// Writes and sends a mail in the background, if the limits allow it. `write` returns its recipient, subject and text.
+    pub(super) fn send_mail<F>(&self, kind: Kind, recipient: u64, write: impl FnOnce(Arc<Self>) -> F)
+    where
+        F: Future<Output = Option<(UserName, &'static str, String)>> + Send + 'static,
+    {
+        let Some(mailer) = &self.site().mailer else { return };
+        let (places, allowance) = &mailer.limits[kind as usize];
+        let place = places.clone().try_acquire_owned().ok();
+        let Some(place) = place.filter(|_| allowance.take(recipient, self.monotonic_ms()).is_ok()) else {
+            self.metrics.site().mails_dropped.fetch_add(1, Relaxed);
+            return;
+        };
+        let (api, written) = (self.shared(), write(self.shared()));
+        tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
+            let (Some((to, subject, text)), Some(mailer)) = (written.await, &api.site().mailer) else { return };
+            let (site, counts) = (&api.site().settings.site, api.metrics.site());
+            let help = if site.help_url.is_empty() { String::new() } else { format!("\nHelp: {}", site.help_url) };
+            let (subject, text) = (format!("{}: {subject}", site.name), format!("{text}\n\n{}{help}\n", site.name));
+            counts.mails_waiting.fetch_add(1, Relaxed);
+            match mailer.deliver(&Letter { to: to.as_str().into(), subject, text }).await {
+                Ok(()) => counts.mails_sent.fetch_add(1, Relaxed),
+                Err(failure) => {
+                    tracing::warn!(why = failure.why, "a mail could not be sent");
+                    counts.mails_failed.fetch_add(1, Relaxed)
+                }
+            };
+            counts.mails_waiting.fetch_sub(1, Relaxed);
+            drop(place);
+        }));
+    }
+
+    /// Does nothing for an account that has confirmed no address.
+    pub(super) fn notify(&self, account: AccountId, notice: Notice) {
+        self.send_mail(Kind::Notice, account.0, async move |api| {
+            let to = api.person(account).await.ok()?.details?.email;
+            let (subject, what) = match notice {
+                Notice::Password => ("your password was changed", "A new password was set.".into()),
+                Notice::Factors => {
+                    ("your sign-in was changed", "The second factors or recovery codes were changed.".into())
+                }
+                Notice::Key => ("a key was added", "A key for programs was added.".into()),
+                Notice::Reset => ("your login was reset", "Our staff were asked to reset the login.".into()),
+                Notice::Withdrawal(amount) => {
+                    let currency = api.currency.get().cloned().unwrap_or_default();
+                    let amount = Decimals::new(currency.decimals).unwrap_or(Decimals::TWO).format(amount.0);
+                    (
+                        "a withdrawal was requested",
+                        format!("A withdrawal of {amount} {} was requested.", currency.currency),
+                    )
+                }
+            };
+            let advice = "If you did not ask for this, change your password and contact us at once.";
+            Some((to, subject, format!("This is about your account {account}.\n\n{what}\n\n{advice}")))
+        });
+    }
+}
