@@ -136,13 +136,13 @@ class Cluster(Exchange):
         made = json.loads(program("init", *flags, stdout=subprocess.PIPE).communicate()[0])
         super().__init__({node: f"http://127.0.0.1:{port + node - 1}" for node in (1, 2, 3)}, made["operator_token"])
         self.directory = directory
-        self.processes = {}
+        self.processes, self.flags = {}, []
 
     def start_all(self):
         for node in self.urls.keys() - self.processes.keys():
             with open(self.directory / f"n{node}.log", "a") as log:
                 config = self.directory / f"n{node}" / "node.toml"
-                self.processes[node] = program("serve", "--config", config, stdout=log, stderr=log)
+                self.processes[node] = program("serve", "--config", config, *self.flags, stdout=log, stderr=log)
         wait_for(lambda: all(node["reachable"] for node in self.get("/cluster")["nodes"]))
         self.get("/markets", limit=1)
 

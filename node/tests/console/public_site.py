@@ -5,6 +5,7 @@ import email
 import email.policy
 import json
 import re
+import shlex
 import subprocess
 import sys
 import threading
@@ -103,13 +104,14 @@ def run_site(directory):
         guide = (TESTS.parents[1] / "docs/operations/launching.md").read_text()
         settings = re.search(r"<<'END'\n(.*?)\nEND", guide, re.DOTALL)[1]
         settings = settings.replace("http://127.0.0.1:8081", site.urls[1]).replace(":1025", f":{port}")
-        checks = f'provider_url = "http://127.0.0.1:{provider.server_port}"\nprovider_secrets_file = "stripe.secrets"'
-        settings = settings.replace("[identity]", f"[identity]\n{checks}")
-        for node in site.urls:
-            config = directory / f"n{node}/node.toml"
-            payments = f'\n[payments]\nstripe_url = "{stripe}"\nstripe_checkout = true\n'
-            config.write_text(config.read_text().replace("\n[payments]\n", payments) + settings)
-            config.with_name("stripe.secrets").write_text(f"api_key = sk_test_loopback\nwebhook_secret = {SECRET}\n")
+        for setting in shlex.split(settings):
+            name, _, value = setting.removeprefix("STAKEHOLD_").partition("=")
+            site.flags += [f"--{name.lower().replace('_', '-')}", value]
+        secrets = directory / "provider.secrets"
+        secrets.write_text(f"api_key = sk_test_loopback\nwebhook_secret = {SECRET}\n")
+        for name, url in [("payments-stripe", stripe), ("identity-provider", f"http://127.0.0.1:{provider.server_port}")]:
+            site.flags += [f"--{name}-url", url, f"--{name}-secrets-file", secrets]
+        site.flags += ["--payments-stripe-checkout", "true"]
         stack.callback(lambda: [site.kill(node) for node in list(site.processes)])
         site.start_all()
         hook = {"url": f"{site.urls[1]}/v1/payments/webhooks/stripe", "secret": SECRET}

@@ -206,7 +206,7 @@ def test_an_excluded_person_cannot_return_and_a_namesake_needs_staff(site):
     assert site.get(f"/accounts/{second}/identity")["namesakes"] == [first]
     assert "check_url" not in site.log_in("eve2@example.org").post("/accounts/me/identity/check")
     site.post(f"/accounts/{first}/exclusion", months=6)
-    assert site.confirm("eve3@example.org", 3, name="ONEIL, Ève Mary").status_code == 400
+    assert site.confirm("eve3@example.org", 3, name="Ève Mary ONEIL").status_code == 400
     assert "VERIFIED" in ctl(site, "accounts", "identity", second, "--set", "verified").upper()
 
 

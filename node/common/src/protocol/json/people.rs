@@ -98,7 +98,7 @@ pub struct PersonalData {
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
-pub struct Activity {
+pub struct AccountActivity {
     /// Newest first.
     pub lines: Vec<ActivityLine>,
     /// The `before` of the next page. A page can be short before the end.

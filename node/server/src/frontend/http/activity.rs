@@ -19,7 +19,7 @@ use super::{call, input::Input};
 use crate::{
     frontend::service::RequestContext,
     protocol::{
-        json::people::{Activity, ActivityBet, ActivityLine},
+        json::people::{AccountActivity, ActivityBet, ActivityLine},
         problem::Problem,
     },
 };
@@ -38,7 +38,7 @@ struct Reader<'a, 'b> {
     look_ups: usize,
 }
 
-pub(super) async fn page(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Activity, Problem> {
+pub(super) async fn page(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<AccountActivity, Problem> {
     let (account, range, limit) = (input.account()?, input.query.range(), input.query.limit());
     if !(1..=ROWS_MAX).contains(&limit) {
         return Err(Problem::invalid(format!("`limit` must be from 1 to {ROWS_MAX}.")));
@@ -57,7 +57,7 @@ pub(super) async fn page(context: &mut RequestContext<'_>, input: &Input<'_>) ->
             break;
         }
     }
-    Ok(Activity { next: lines.last().filter(|_| lines.len() < found.len()).map(|line| line.number), lines })
+    Ok(AccountActivity { next: lines.last().filter(|_| lines.len() < found.len()).map(|line| line.number), lines })
 }
 
 /// The line's title, and whether its money has left the wallet.

@@ -15,7 +15,7 @@ use crate::{
     client::ClientError,
     protocol::json::{
         Empty,
-        people::{Activity, ActivityBet, ActivityLine, PendingIdentities, Person, SetIdentity},
+        people::{AccountActivity, ActivityBet, ActivityLine, PendingIdentities, Person, SetIdentity},
     },
     tools::report::quoted,
 };
@@ -148,7 +148,7 @@ async fn lines(
             [("from", from), ("to", to), ("before", before)].map(|(name, value)| Some(format!("&{name}={}", value?)));
         let path =
             format!("/v1/accounts/{account}/activity?limit=200{}", String::from_iter(query.into_iter().flatten()));
-        let page: Activity = session.client.get(&path).await?;
+        let page: AccountActivity = session.client.get(&path).await?;
         lines.extend(page.lines);
         before = page.next;
         if before.is_none() {

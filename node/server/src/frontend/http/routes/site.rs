@@ -5,7 +5,7 @@ use hyper::Method;
 use super::{Act, CURSOR, Route, Special, route};
 use crate::protocol::json::{
     Empty,
-    people::{Activity, PendingIdentities, Person, PersonalData, SetIdentity},
+    people::{AccountActivity, PendingIdentities, Person, PersonalData, SetIdentity},
     site::{AskForRecovery, ConfirmRegistration, Letters, PublicMarkets, Register, Registered, Site},
 };
 
@@ -164,4 +164,4 @@ pub(super) const ACTIVITY: Route = person(
     ("before", "Only lines with a lower number. Pass the previous page's `next`."),
     ("limit", "Maximum size of the page, up to 200. Defaults to 100."),
 ])
-.answer::<Activity>();
+.answer::<AccountActivity>();
