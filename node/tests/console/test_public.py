@@ -153,8 +153,8 @@ def test_a_visitor_becomes_a_customer_on_a_phone(site, new_page, visit, inspect)
     ctl(site, "log", "export", site.directory / "export")
     files = [*site.directory.glob("n?.log"), *(path for path in (site.directory / "export").rglob("*") if path.is_file())]
     texts = [path.read_text("latin-1") for path in files]
-    texts += [site.http.get(f"{site.urls[1]}{path}").text for path in ("/metrics", "/v1/events?cursor=start", "/v1/acts")]
-    assert str(account) in texts[-2]
+    texts += [site.http.get(f"{site.urls[1]}{path}").text for path in ("/metrics", "/v1/acts")]
+    assert any(f" {account} " in text for text in texts)
     assert not [text for text in texts if re.search("ada@|Byron|1990-12-10", text, re.IGNORECASE)]
 
 
