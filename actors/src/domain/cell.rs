@@ -564,6 +564,7 @@ impl Machine for Cell {
                 Message::Policy(policy) => cell.learn_policy(policy),
                 Message::Standing { account, standing } => cell.learn_standing(account, standing),
                 Message::Barred { account, until } => cell.learn_bar(account, until),
+                Message::Unverified { account, is_stopped } => cell.admin.people.stop(account, is_stopped),
                 Message::Forget { key, account } => cell.forget(key, account),
                 Message::Sportsbook(message) => cell.book_message(ctx, from, *message),
             }

@@ -523,6 +523,9 @@ pub enum Message {
     /// An erased account's cell to that of one of its hashes: its user name, or its name and date of birth.
     #[doc(hidden)]
     Forget { key: super::oversight::login::NameKey, account: AccountId },
+    /// An account's cell to all others, when its identity begins or ceases to keep it from betting.
+    #[doc(hidden)]
+    Unverified { account: AccountId, is_stopped: bool },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

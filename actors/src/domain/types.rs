@@ -466,7 +466,7 @@ impl Refusal {
             Refusal::CoolingOff => "An increase of a limit can be confirmed 24 hours after it was requested.",
             Refusal::NoPendingIncrease => "No increase of a limit is pending; a request lapses after 7 days.",
             Refusal::ExclusionRunning => "A self-exclusion cannot be ended before its term is over.",
-            Refusal::NotVerified => "This needs a verified identity; ask for the check in your account.",
+            Refusal::NotVerified => "This needs a verified identity; the account shows its state.",
             Refusal::NotExcluded => "The account is not self-excluded; a time-out ends by itself.",
             Refusal::UnknownPayment => "The account has no such payment; list its payments to see which there are.",
             Refusal::NoProvider => "The exchange has no payment provider for this; ask the operator.",

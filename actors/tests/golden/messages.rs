@@ -65,6 +65,7 @@ fn message_encoding_is_stable() {
                 key: stakehold_actors::domain::login::UserName::new("ada").unwrap().key(),
                 account: ACCOUNT,
             },
+            "unverified": Message::Unverified { .. } => Message::Unverified { account: ACCOUNT, is_stopped: true },
         });
     });
 }

@@ -206,7 +206,7 @@ def test_an_excluded_person_cannot_return_and_a_namesake_needs_staff(site):
     assert site.get(f"/accounts/{second}/identity")["namesakes"] == [first]
     assert "check_url" not in site.log_in("eve2@example.org").post("/accounts/me/identity/check")
     site.post(f"/accounts/{first}/exclusion", months=6)
-    assert site.confirm("eve3@example.org", 3, name="Ève Mary ONEIL").status_code == 400
+    assert site.confirm("eve3@example.org", 3, name="ONEIL, Ms Ève Mary").status_code == 400
     assert "VERIFIED" in ctl(site, "accounts", "identity", second, "--set", "verified").upper()
 
 
@@ -227,10 +227,23 @@ def test_a_provider_decides_and_only_what_it_says_counts(site):
         assert site.report_check(reference, status, secret).status_code == answer
         assert session.get("/accounts/me/identity")["identity"] == identity
     site.post(f"/accounts/{account}/deposit", amount=1_000)
+    markets, layer = [site.new_market() for _ in range(4)], site.new_account()
+    for market in markets:
+        site.bet(layer, market, "LAY", 200, 200)
+        site.bet(Account(account, ""), market, "BACK", 200, 200)
     site.bet(Account(account, ""), market, "BACK", 200, 200)
     site.call("PUT", f"/accounts/{account}/identity", json={"identity": "REJECTED"})
-    wait_for(lambda: site.get(f"/accounts/{account}")["available"] == 1_000)
+    wait_for(lambda: site.get(f"/accounts/{account}")["available"] == 200)
+
+    def hedge(market):
+        return session.http.post(f"{site.urls[1]}/v1/markets/{market}/orders", json=order | {"side": "LAY"}).text
+
+    # A hedge needs no money, and the markets are in several cells.
+    assert all("NOT_VERIFIED" in hedge(market) for market in markets)
     assert refusal(session, "/accounts/me/payments/withdrawals", amount=100) == "NOT_VERIFIED"
+    assert json.loads(ctl(site, "accounts", "export", account))["person"]["identity"] == "REJECTED"
+    site.call("PUT", f"/accounts/{account}/identity", json={"identity": "VERIFIED"})
+    wait_for(lambda: "NOT_VERIFIED" not in hedge(markets[0]))
 
 
 def test_recovery_works_once_keeps_the_second_factor_and_outlasts_a_mail_server_that_is_down(site):

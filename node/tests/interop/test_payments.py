@@ -209,7 +209,7 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
     with serve_cluster([[*flags, "--payments-stripe-checkout", "true", "--site-url", "https://a.example"]]) as node:
         paid, unpaid = Deposit(node), Deposit(node)
         assert httpx.post(paid.payment["checkout"]).headers["location"] == "https://a.example/console/#/payments"
-        session = json.dumps({"data": {"object": {"object": "checkout.session", "id": paid.intent}}})
+        session = json.dumps({"id": "evt_1", "data": {"object": {"object": "checkout.session", "id": paid.intent}}})
 
         def check_captured():
             assert (send(node, "stripe", session), paid.available()) == (200, 5000)

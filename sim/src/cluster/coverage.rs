@@ -233,6 +233,7 @@ fn sent(message: &Message) -> Option<Sent> {
         | Message::Standing { .. }
         | Message::Barred { .. }
         | Message::Forget { .. }
+        | Message::Unverified { .. }
         | Message::Sportsbook(_) => return None,
     })
 }

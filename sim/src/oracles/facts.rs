@@ -252,6 +252,7 @@ impl<'a> Facts<'a> {
             | Message::Standing { .. }
             | Message::Barred { .. }
             | Message::Forget { .. }
+            | Message::Unverified { .. }
             | Message::Sportsbook(_) => {}
         }
     }

@@ -82,6 +82,7 @@ fn value(message: &Message) -> i128 {
         | Message::Standing { .. }
         | Message::Barred { .. }
         | Message::Forget { .. }
+        | Message::Unverified { .. }
         | Message::Sportsbook(_) => 0,
     }
 }

@@ -305,6 +305,7 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             | Message::Standing { .. }
             | Message::Barred { .. }
             | Message::Forget { .. }
+            | Message::Unverified { .. }
             | Message::Sportsbook(_) => {}
         }
     }

@@ -116,6 +116,7 @@ impl Message {
             | Message::Standing { .. }
             | Message::Barred { .. }
             | Message::Forget { .. }
+            | Message::Unverified { .. }
             | Message::Sportsbook(_)
             | Message::CancelTakenIn { .. } => 0,
         }

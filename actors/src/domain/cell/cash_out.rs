@@ -34,7 +34,7 @@ impl Cell {
     ) -> Result<Quote, Refusal> {
         self.market(market).ok_or(Refusal::UnknownMarket)?;
         self.admin.standing(account).require_active()?;
-        self.protections.require_not_barred(now, account)?;
+        self.require_may_bet(now, account)?;
         let reference = Reference::new("quote").expect("visible ASCII");
         let call = CashOut { account, market, reference, share_bp, min_value: None, market_version: None };
         self.check_cash_out_terms(&call)?;

@@ -209,7 +209,7 @@ impl Cell {
             return Err(Refusal::Expired.into());
         }
         self.admin.standing(account).require_active()?;
-        self.protections.require_not_barred(ctx.stamp, account)?;
+        self.require_may_bet(ctx.stamp, account)?;
         if admission.cancel_epoch < self.cancel_epoch(slot, account) {
             reached!("order.cancelled_on_its_way");
             return Err(Refusal::Cancelled.into());

@@ -11,7 +11,7 @@ use crate::domain::{
     oversight::{
         admin::Standing,
         login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, NameKey, PasswordHash},
-        person::{Gates, Identity, NAMESAKES_MAX, Person, PersonAction, RECOVERY_MS, Recovery, Registration},
+        person::{Gate, Gates, Identity, NAMESAKES_MAX, Person, PersonAction, RECOVERY_MS, Recovery, Registration},
         protection::{LimitKey, LimitKind, ProtectionChange},
     },
     records::{LoginKind, Record},
@@ -106,6 +106,11 @@ impl Cell {
         Some(())
     }
 
+    /// Checks, in any cell, that neither the account's protection nor its identity keeps it from betting.
+    pub(super) fn require_may_bet(&self, now: Stamp, account: AccountId) -> Result<(), Refusal> {
+        self.protections.require_not_barred(now, account).and(self.admin.people.require_not_stopped(account))
+    }
+
     /// `check` is given for a provider's decision.
     pub(super) fn set_identity(
         &mut self,
@@ -124,8 +129,15 @@ impl Cell {
         self.admin.people.set_identity(ctx.stamp, account, identity);
         let person = self.admin.people.accounts.get_or_default(account);
         person.gates = gates.unwrap_or(person.gates);
-        if identity == Identity::Rejected {
-            self.cancel_in_all(ctx, account);
+        let people = &mut self.admin.people;
+        let is_stopped = people.require(account, Gate::Bets).is_err();
+        if is_stopped != people.require_not_stopped(account).is_err() {
+            people.stop(account, is_stopped);
+            // This goes ahead of the cancels, so that no order can rest behind them.
+            self.broadcast(ctx, &Message::Unverified { account, is_stopped });
+            if is_stopped {
+                self.cancel_in_all(ctx, account);
+            }
         }
         Ok(())
     }

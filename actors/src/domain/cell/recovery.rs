@@ -101,7 +101,7 @@ impl Cell {
         }
         for (&account, person) in later.people.accounts.iter() {
             if person.identity == Identity::Rejected && self.wallets.get(account).is_some() {
-                self.admin.people.set_identity(ctx.stamp, account, Identity::Rejected);
+                self.set_identity(ctx, account, (Identity::Rejected, None), None).expect("the account exists");
             }
         }
         for (&account, restrictions) in later.accounts.iter() {

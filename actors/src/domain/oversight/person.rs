@@ -25,6 +25,7 @@ use crate::domain::{
 
 /// Accounts with one name and date of birth.
 pub(in crate::domain) const NAMESAKES_MAX: usize = 32;
+const TITLES: [&str; 12] = ["mr", "mrs", "ms", "miss", "mx", "dr", "prof", "sir", "jr", "sr", "ii", "iii"];
 /// The life of a code that recovers a password.
 pub const RECOVERY_MS: u64 = 3_600_000;
 
@@ -82,11 +83,13 @@ pub struct Details {
 }
 
 impl Details {
-    /// The mark is a hash of the date of birth and the first and last words of the name, in either order.
+    /// The mark is a hash of the date of birth and the first and last words of the name, in either order. Titles do
+    /// not count, and what follows a comma comes first.
     pub fn new(email: UserName, name: String, born: String, country: String) -> Self {
         let mut folded = String::new();
         push_folded(&mut folded, &name.replace(['\'', '’'], ""));
-        let words = Vec::from_iter(folded.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()));
+        let words = folded.rsplit(',').flat_map(|part| part.split(|c: char| !c.is_alphanumeric()));
+        let words = Vec::from_iter(words.filter(|word| !word.is_empty() && !TITLES.contains(word)));
         let mut ends = [words.first(), words.last()].map(|word| word.copied().unwrap_or_default());
         ends.sort_unstable();
         // No user name has a space.
@@ -160,6 +163,9 @@ pub(in crate::domain) struct People {
     pub pending: Buckets<AccountId, Stamp>,
     /// When each account was closed, until it is erased or reopened.
     pub closed: Buckets<AccountId, Stamp>,
+    /// The accounts of all cells that a decision keeps from betting. A hedge needs no money from the wallet, so only the
+    /// market's cell can refuse it.
+    pub stopped: Buckets<AccountId, ()>,
 }
 
 impl People {
@@ -170,6 +176,18 @@ impl People {
             Identity::Unverified | Identity::Pending | Identity::Rejected => person.gates.has(gate),
         });
         if is_barred { Err(Refusal::NotVerified) } else { Ok(()) }
+    }
+
+    pub fn require_not_stopped(&self, account: AccountId) -> Result<(), Refusal> {
+        self.stopped.get(&account).map_or(Ok(()), |()| Err(Refusal::NotVerified))
+    }
+
+    pub fn stop(&mut self, account: AccountId, is_stopped: bool) {
+        if is_stopped {
+            self.stopped.insert(account, ());
+        } else {
+            self.stopped.remove(&account);
+        }
     }
 
     pub fn identity(&self, account: AccountId) -> Identity {
@@ -190,15 +208,17 @@ impl People {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.accounts.count() + self.namesakes.count() + self.closed.count() == 0
+        self.accounts.count() + self.namesakes.count() + self.closed.count() + self.stopped.count() == 0
     }
 
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        self.accounts.chunks().chain(self.namesakes.chunks()).chain(self.pending.chunks()).chain(self.closed.chunks())
+        let known = self.accounts.chunks().chain(self.namesakes.chunks());
+        known.chain(self.pending.chunks()).chain(self.closed.chunks()).chain(self.stopped.chunks())
     }
 
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let (accounts, namesakes) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
-        Ok(Self { accounts, namesakes, pending: Buckets::read(bytes)?, closed: Buckets::read(bytes)? })
+        let (pending, closed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
+        Ok(Self { accounts, namesakes, pending, closed, stopped: Buckets::read(bytes)? })
     }
 }

@@ -90,6 +90,9 @@ impl Public {
         for (key, url) in [("site.url", &mut site.url), ("identity.provider_url", &mut identity.provider_url)] {
             *url = if url.trim().is_empty() { String::new() } else { base_url(key, url.trim())? };
         }
+        require(site.url.matches('/').count() <= 2, "site.url", &site.url, "an origin without a path")?;
+        let has_password = mail.user.is_empty() || !mail.password_file.as_os_str().is_empty();
+        require(has_password, "mail.password_file", "", "set, for `mail.user`")?;
         for (key, url) in [("site.terms_url", &site.terms_url), ("site.help_url", &site.help_url)] {
             let is_link = Url::parse(url).is_ok_and(|url| ["https", "http", "mailto"].contains(&url.scheme()));
             require(url.is_empty() || is_link, key, url, "an https, http or mailto URL")?;
@@ -222,6 +225,8 @@ mod tests {
         type Change = fn(&mut Public);
         let cases: [(Change, &str); _] = [
             (|public| public.site.url = "http://a.example".into(), "site.url"),
+            (|public| public.site.url = "https://a.example/bets".into(), "site.url"),
+            (|public| public.mail.user = "a".into(), "mail.password_file"),
             (|public| public.site.help_url = "javascript:alert(1)".into(), "site.help_url"),
             (|public| public.site.colour = "red".into(), "site.colour"),
             (|public| public.site.name = "a\nb".into(), "site.name"),

@@ -3,6 +3,7 @@
 import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { money, percent, plural, startTime } from "../core/format.js";
+import { site } from "../core/site.js";
 import { store, watch } from "../core/store.js";
 import { follow } from "../core/stream.js";
 import { every, keepLoaded } from "../core/tasks.js";
@@ -46,7 +47,7 @@ function show(root, signal, state, view) {
   let siblings = [];
   keepLoaded(signal, [], async () => (siblings = (await get("/markets", { events: event, limit: 200 })).markets));
   const score = liveScore(signal, event);
-  document.title = `${event_name} · ${name} · Stakehold`;
+  document.title = `${event_name} · ${name} · ${site.name}`;
   root.replaceChildren(h("div", slip ? "trading" : "",
     h("div", "stack", head, score, content),
     slip && h("div", "stack side", slip.element, orders)));

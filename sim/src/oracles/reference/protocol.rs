@@ -62,6 +62,7 @@ impl Cell {
             | Message::Standing { .. }
             | Message::Barred { .. }
             | Message::Forget { .. }
+            | Message::Unverified { .. }
             | Message::Sportsbook(_) => {}
         }
     }

@@ -133,11 +133,8 @@ impl Cell {
         let (booking, account) = (live.booked(), live.ticket.account);
         // Under a firm delay, a time-out must not be a way out.
         if !booking.is_firm()
-            && let Err(refusal) = self
-                .admin
-                .standing(account)
-                .require_active()
-                .and(self.protections.require_not_barred(ctx.stamp, account))
+            && let Err(refusal) =
+                self.admin.standing(account).require_active().and(self.require_may_bet(ctx.stamp, account))
         {
             return self.refuse_ticket(ctx, id, refusal, None);
         }

@@ -133,7 +133,7 @@ impl Cell {
             return Err(Refusal::Expired.into());
         }
         self.admin.standing(ticket.account).require_active()?;
-        self.protections.require_not_barred(now, ticket.account)?;
+        self.require_may_bet(now, ticket.account)?;
         for (index, leg) in ticket.legs.iter().enumerate() {
             let at_leg = |refusal| BatchRefusal { refusal, index: Some(index as u16) };
             self.market_cell(leg.market).ok_or(at_leg(Refusal::UnknownMarket))?;

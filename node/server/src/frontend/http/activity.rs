@@ -43,6 +43,9 @@ pub(super) async fn page(context: &mut RequestContext<'_>, input: &Input<'_>) ->
     if !(1..=ROWS_MAX).contains(&limit) {
         return Err(Problem::invalid(format!("`limit` must be from 1 to {ROWS_MAX}.")));
     }
+    if range.from.zip(range.to).is_some_and(|(from, to)| from >= to) {
+        return Err(Problem::invalid("`to` must be later than `from`."));
+    }
     let mut reader = Reader { context, account, markets: BTreeMap::new(), orders: BTreeMap::new(), look_ups: 0 };
     let before = match (input.query.get("before"), range.to) {
         (None, Some(to)) => reader.first_from(to).await?,

@@ -201,7 +201,7 @@ mod tests {
         ] {
             assert_eq!(checked(field, typed.into()).unwrap(), clean, "{field}");
         }
-        for name in ["BYRON, Ada", "Áda King Byron", "Ada-Mary By’ron"] {
+        for name in ["BYRON, Ada", "Byron, Ada King", "Mrs Ada Byron, Jr.", "Áda King Byron", "Ada-Mary By’ron"] {
             assert_eq!(checked("name", name.into()).unwrap().mark, clean.mark, "{name}");
         }
         assert_ne!(checked("date_of_birth", "1990-12-11".into()).unwrap().mark, clean.mark);

@@ -105,7 +105,7 @@ pub async fn run(session: &Session<'_>, command: PeopleCommand) -> Result<Output
             let mut data: serde_json::Value =
                 session.client.get(&format!("/v1/accounts/{account}/personal-data")).await?;
             data["activity"] = json!(lines(session, account, [None, None]).await?);
-            Ok(Output::with_body(show::json(&format!("{data:#}")), &data))
+            Ok(Output::with_body(Vec::from_iter(format!("{data:#}").lines().map(show::json)).join("\n"), &data))
         }
         PeopleCommand::Activity(ActivityArgs { account, from, to, csv }) => {
             let account = session.account(account, "stakehold ctl accounts activity ACCOUNT")?;

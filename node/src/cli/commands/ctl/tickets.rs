@@ -133,6 +133,7 @@ pub fn describe(ticket: &Ticket) -> String {
         ("Stake", Some(format!("{} ({lines} × {}{each_way})", ticket.stake, ticket.unit))),
         ("Greatest return", Some(ticket.max_return.to_string())),
         ("Paid", ticket.settled.map(|_| ticket.paid.to_string())),
+        ("Settled", ticket.settled.map(|at| format!("{} ({at})", show::time(at)))),
         ("Reference", Some(ticket.reference.to_string())),
     ]));
     format!("{facts}\n\n{legs}")

@@ -131,7 +131,7 @@ pub(super) const SET_IDENTITY: Route = person(
     Method::PUT,
     "/v1/accounts/{account}/identity",
     "set_identity",
-    "Verify or reject an identity. Rejecting cancels the unmatched orders",
+    "Verify or reject an identity. An account that may no longer bet loses its unmatched orders",
     PersonRoute::SetIdentity,
 )
 .operator()
