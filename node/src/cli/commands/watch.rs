@@ -33,7 +33,7 @@ const SETTINGS_BYTES_MAX: u64 = 1 << 20;
 #[command(
     args_conflicts_with_subcommands = true,
     after_help = "\
-The watcher needs the operator's token, or that of staff with the role `risk`, in STAKEHOLD_TOKEN. It runs until Ctrl-C.
+The watcher needs a service key with the role `risk`, or the operator's token, in STAKEHOLD_TOKEN. It runs until Ctrl-C.
 
 Examples:
   stakehold watch --target https://n1.example.org:8080,https://n2.example.org:8080
@@ -53,6 +53,9 @@ pub struct WatchCommand {
     state: PathBuf,
     #[command(flatten)]
     settings: SettingsArg,
+    /// Address at which to serve Prometheus metrics, such as 127.0.0.1:9464.
+    #[arg(long, value_name = "ADDRESS")]
+    metrics: Option<std::net::SocketAddr>,
     /// Log level: off, error, warn, info or debug.
     #[arg(long, value_name = "LEVEL", default_value = "info")]
     log_level: LevelFilter,
@@ -89,7 +92,7 @@ async fn watch(args: &WatchCommand) -> Result<(), String> {
     let sources = Sources::of_process(urls.as_deref(), args.data.as_deref());
     let targets = Target::all_from_sources(&sources).map_err(|error| error.to_string())?;
     let leave = signals::leave().map_err(|error| format!("Signals cannot be handled: {error}."))?;
-    let options = Options { targets, settings, state: args.state.clone() };
+    let options = Options { targets, settings, state: args.state.clone(), metrics: args.metrics };
     live::run(&options, leave.asked()).await.map_err(|error| match error {
         WatchError::Cluster(error) => {
             options.targets[0].explain(error, &args.data.clone().unwrap_or_else(data_dir)).to_string()

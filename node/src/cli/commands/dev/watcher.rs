@@ -33,7 +33,7 @@ pub fn start(target: Target, data: &Path, leave: Leave) -> Result<oneshot::Recei
     // The accounts of `replay` and `bench` look like collusion.
     settings.exempt_from = Some(RUN_ACCOUNTS_MIN);
     settings.hold_only = Some(BETTORS.iter().chain(&COLLUDERS).map(|(account, _)| *account).collect());
-    let options = Options { targets: vec![target], settings, state: data.join(STATE_FILE) };
+    let options = Options { targets: vec![target], settings, state: data.join(STATE_FILE), metrics: None };
     let (stopped, receiver) = oneshot::channel();
     let is_verbose = tracing::enabled!(Level::INFO);
     let watch = move || {

@@ -44,26 +44,20 @@ pub fn run(args: &EvalArgs) -> Result<(), String> {
 }
 
 fn text(report: &Report) -> String {
-    let Report { markets, trades, rounds, seed, model, .. } = report;
+    let Report { markets, trades, rounds, seed, .. } = report;
     let strengths = STRENGTHS.map(|strength| format!("Found at {strength}×"));
     let header: Vec<&str> =
         ["Rule"].into_iter().chain(strengths.iter().map(|s| &**s)).chain(["False alarms"]).collect();
     let mut table = show::table(&header, &header[1..]);
-    for (rule, false_alarms) in &report.false_alarms {
+    let rules = report.false_alarms.iter().map(|(rule, count)| (rule, count.to_string()));
+    for (rule, false_alarms) in rules.chain([(&"rings", "counted above".into())]) {
         let found = STRENGTHS.map(|strength| match report.by_strength.get(rule).and_then(|all| all.get(&strength)) {
             Some(counts) => format!("{} of {}", counts.found, counts.injected),
             None => "no room".into(),
         });
-        table.add_row([rule.to_string()].into_iter().chain(found).chain([false_alarms.to_string()]));
+        table.add_row([rule.to_string()].into_iter().chain(found).chain([false_alarms]));
     }
     let precision = report.precision.map_or("no alerts".into(), |precision| format!("{precision:.2}"));
-    let of_model = match model.false_alarms_per_1000 {
-        Some(rate) => format!(
-            "finds {} of {} schemes, the rules {}, both together {}; {rate:.2} false alarms per 1,000 accounts",
-            model.found_by_model, model.schemes, model.found_by_rules, model.found_by_either,
-        ),
-        None => "not trained: it needs more markets, accounts or rounds".into(),
-    };
     let facts = show::facts(&[
         ("Markets", markets.to_string()),
         ("Trades", trades.to_string()),
@@ -72,7 +66,6 @@ fn text(report: &Report) -> String {
         ("Precision", format!("{precision}, with {:.1} % of accounts in a scheme", report.injected_share * 100.0)),
         ("False alarms", format!("{:.2} per 1,000 accounts", report.false_alarms_per_1000)),
         ("False holds", format!("{:.2} per 1,000 accounts", report.false_holds_per_1000)),
-        ("Model", of_model),
     ]);
     format!("{table}\n{facts}\nAccounts and schemes are synthetic. The traffic rule is not evaluated.")
 }

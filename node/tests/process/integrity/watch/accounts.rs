@@ -1,4 +1,4 @@
-//! The rules about payments, logins, debt and traffic, and the model.
+//! The rules about payments, logins, debt and traffic.
 
 use serde_json::json;
 use stakehold::tools::watch::{Detectors, Rates, Settings, Subject};
@@ -32,13 +32,13 @@ fn velocity_reports_money_that_passes_through_with_hardly_a_bet() {
 }
 
 #[test]
-fn takeover_needs_a_new_network_new_credentials_and_most_of_the_money_within_an_hour() {
+fn takeover_needs_a_new_network_new_credentials_and_most_of_the_money_within_two_hours() {
     for row @ (balance, new_network, change, pause, withdrawn, expected) in [
-        (10_000, true, "CREDENTIALS", HOUR, 8_000, true),
+        (10_000, true, "CREDENTIALS", 2 * HOUR, 7_000, true),
         (10_000, false, "CREDENTIALS", MINUTE, 8_000, false),
         (10_000, true, "LOGIN", MINUTE, 8_000, false),
-        (10_000, true, "CREDENTIALS", HOUR + 1, 8_000, false),
-        (10_000, true, "CREDENTIALS", MINUTE, 7_999, false),
+        (10_000, true, "CREDENTIALS", 2 * HOUR + 1, 8_000, false),
+        (10_000, true, "CREDENTIALS", MINUTE, 6_999, false),
         (4_999, true, "CREDENTIALS", MINUTE, 4_999, false),
     ] {
         let mut journal = Journal::new();
@@ -59,12 +59,12 @@ fn takeover_counts_bets_at_unfair_prices_in_another_cell_but_not_fair_ones() {
 }
 
 #[test]
-fn debt_needs_a_non_runner_the_amount_and_one_main_counterparty_whichever_cell_comes_first() {
+fn debt_needs_a_non_runner_the_amount_and_holds_only_a_sole_counterparty_whichever_cell_comes_first() {
     for row @ (others, is_settled, owed, expected) in [
-        (25_000, false, 20_000, true),
-        (25_001, false, 20_000, false),
-        (1, false, 19_999, false),
-        (1, true, 20_000, false),
+        (25_000, false, 20_000, Some(true)),
+        (25_001, false, 20_000, Some(false)),
+        (1, false, 19_999, None),
+        (1, true, 20_000, None),
     ] {
         for wallet_is_ahead in [false, true] {
             let mut journal = Journal::new();
@@ -76,7 +76,7 @@ fn debt_needs_a_non_runner_the_amount_and_one_main_counterparty_whichever_cell_c
             journal.post(WALLETS, json!({"kind": "owed", "account": 1}), transit, owed);
             let found: Vec<_> =
                 journal.alerts(Rule::Debt).into_iter().map(|a| (a.subject, a.related, a.hold)).collect();
-            assert_eq!(found, Vec::from_iter(expected.then_some((Subject::Account(2), vec![1], true))), "{row:?}");
+            assert_eq!(found, Vec::from_iter(expected.map(|hold| (Subject::Account(2), vec![1], hold))), "{row:?}");
         }
     }
 }
@@ -100,39 +100,6 @@ fn traffic_must_stay_six_deviations_above_its_median_for_30_s() {
         let found: Vec<_> = alerts.iter().map(|alert| (alert.rule, alert.subject, alert.hold)).collect();
         assert_eq!(found, Vec::from_iter(expected.then_some((Rule::Traffic, Subject::Cluster, false))), "{row:?}");
     }
-}
-
-/// Settles `markets` markets, in each of which the accounts 1 to 100 bet 5.00 to 50.00 in pairs.
-pub fn ordinary_betting(journal: &mut Journal, markets: u64) {
-    for _ in 0..markets {
-        journal.market += 1;
-        for pair in 0..50 {
-            let size = 500 + (journal.market * 7_919 + pair * 104_729) % 4_500;
-            journal.bet(1 + 2 * pair, 2 + 2 * pair, 200, size as i64);
-        }
-        journal.wait(MINUTE).define("CLOSED", false, ["WINNER", "LOSER", "LOSER"]);
-    }
-}
-
-/// The accounts 1 and 2 bet 50,000.00.
-pub fn huge_bet(journal: &mut Journal) {
-    journal.market += 1;
-    journal.bet(1, 2, 200, 5_000_000).wait(DAY).define("CLOSED", false, ["WINNER", "LOSER", "LOSER"]);
-}
-
-#[test]
-fn the_trained_model_reports_a_huge_stake_names_it_and_asks_for_no_hold() {
-    let (mut journal, mut untrained) = (Journal::new(), Journal::new());
-    ordinary_betting(&mut journal, 30);
-    assert!(journal.alerts(Rule::Anomaly).len() <= 3);
-    huge_bet(&mut journal);
-    let alerts = journal.alerts(Rule::Anomaly);
-    let alert = alerts.iter().find(|alert| alert.at == journal.at && alert.subject == Subject::Account(1)).unwrap();
-    assert!(!alert.hold && alert.summary.contains("stake 50000.00 (median 2"), "{alert:?}");
-    assert!(alert.figures[..2].iter().all(|figure| figure.name.starts_with("Stake")), "{alert:?}");
-    ordinary_betting(&mut untrained, 5);
-    huge_bet(&mut untrained);
-    assert!(untrained.alerts(Rule::Anomaly).is_empty());
 }
 
 #[test]

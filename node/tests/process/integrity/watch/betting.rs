@@ -53,13 +53,14 @@ fn reported_evidence_opens_no_second_case() {
 }
 
 #[test]
-fn wash_needs_six_fills_the_volume_a_small_net_and_half_of_both_accounts() {
+fn wash_needs_four_fills_the_volume_a_small_net_and_half_of_both_accounts() {
     let even = [20_000, -20_000, 15_000, -15_000, 15_000, -15_000];
     for (stakes, elsewhere, expected) in [
         (&even[..], 100_000, true),
         (&even, 100_001, false),
         (&[20_000, -20_000, 15_000, -15_000, 15_000, -14_999], 1, false),
-        (&[20_000, -20_000, 30_000, -15_000, -15_000], 1, false),
+        (&[50_000, -25_000, -25_000], 1, false),
+        (&[25_000, -25_000, 25_000, -25_000], 1, true),
         (&[25_000, -15_000, 15_000, -15_000, 15_000, -15_000], 1, true),
         (&[25_001, -15_000, 15_000, -15_000, 15_000, -15_000], 1, false),
     ] {
@@ -78,6 +79,40 @@ fn wash_needs_six_fills_the_volume_a_small_net_and_half_of_both_accounts() {
 }
 
 #[test]
+fn a_wash_ring_of_up_to_five_is_reported_without_its_bystander() {
+    for (size, last_stake, expected) in [(3, 20_000, true), (5, 20_000, true), (6, 20_000, false), (3, 5_000, false)] {
+        let mut journal = Journal::new();
+        journal.bet(9, 2, 200, 15_000);
+        for account in (1..=size).cycle().take(2 * size as usize) {
+            journal.bet(account, account % size + 1, 200, if account == size { last_stake } else { 20_000 });
+        }
+        let found: Vec<_> =
+            journal.alerts(Rule::Wash).into_iter().map(|alert| (alert.subject, alert.related)).collect();
+        assert_eq!(found, Vec::from_iter(expected.then(|| (Subject::Account(1), Vec::from_iter(2..=size)))), "{size}");
+    }
+}
+
+#[test]
+fn dumping_adds_up_a_ring_in_which_no_pair_reaches_the_amount() {
+    // Each bet passes half of its stake from the layer to the backer.
+    for (bets, stake, cover, expected) in [
+        (&[(1, 2), (1, 3), (1, 4)][..], 14_000, 1, Some(vec![2, 3, 4])),
+        (&[(1, 2), (1, 3), (1, 4)], 13_000, 1, None),
+        (&[(1, 2), (1, 3), (1, 4)], 14_000, 43_000, None),
+        (&[(3, 2), (4, 2)], 20_000, 1, Some(vec![2])),
+        // What is only passed on counts once.
+        (&[(3, 2), (4, 3), (1, 4)], 20_000, 1, None),
+    ] {
+        let mut journal = Journal::new();
+        journal.quote(199, 201).bet(MAKER, 2, 200, cover);
+        bets.iter().for_each(|&(backer, layer)| _ = journal.bet(backer, layer, 300, stake));
+        let alerts = journal.alerts(Rule::Dumping);
+        let names = |givers: &Vec<u64>| alerts[0].hold && givers.iter().all(|giver| alerts[0].related.contains(giver));
+        assert!(alerts.len() == usize::from(expected.is_some()) && expected.iter().all(names), "{bets:?} {alerts:?}");
+    }
+}
+
+#[test]
 fn spoofing_needs_three_large_near_orders_that_are_cancelled_soon_after_an_opposite_trade() {
     #[derive(Clone, Copy, Debug)]
     struct Spoof {
@@ -88,21 +123,33 @@ fn spoofing_needs_three_large_near_orders_that_are_cancelled_soon_after_an_oppos
         life: u64,
         cancelled: i64,
         pause: u64,
+        /// Further orders of the account, each time.
+        others: u32,
     }
-    let base =
-        Spoof { times: 3, size: 5_000, price: 196, backs: true, life: 10 * SECOND, cancelled: 4_500, pause: 11 * HOUR };
+    let base = Spoof {
+        times: 3,
+        size: 3_000,
+        price: 194,
+        backs: true,
+        life: 15 * SECOND,
+        cancelled: 2_700,
+        pause: 11 * HOUR,
+        others: 9,
+    };
     for (spoof, expected) in [
         (base, true),
         (Spoof { times: 2, ..base }, false),
-        (Spoof { size: 4_999, ..base }, false),
-        (Spoof { price: 195, ..base }, false),
+        (Spoof { size: 2_999, ..base }, false),
+        (Spoof { price: 193, ..base }, false),
         (Spoof { backs: false, ..base }, false),
-        (Spoof { life: 10 * SECOND + 1, ..base }, false),
-        (Spoof { cancelled: 4_499, ..base }, false),
+        (Spoof { life: 15 * SECOND + 1, ..base }, false),
+        (Spoof { cancelled: 2_699, ..base }, false),
+        (Spoof { others: 10, ..base }, false),
         (Spoof { pause: 12 * HOUR, ..base }, false),
     ] {
         let mut journal = Journal::new();
         for _ in 0..spoof.times {
+            (0..spoof.others).for_each(|_| _ = journal.place(1, "LAY", 101, 1_000));
             (0..4).for_each(|_| _ = journal.quote(199, 202));
             let order = journal.place(1, "LAY", spoof.price, spoof.size);
             if spoof.backs {
@@ -123,51 +170,49 @@ fn tennis() -> Journal {
     (1_000..1_178).for_each(|account| _ = journal.bet(account, MAKER, 199, 500));
     journal.wait(SECOND).quote(170, 172).wait(MINUTE).quote(199, 201);
     (2_000..3_812).for_each(|account| _ = journal.bet(account, MAKER, 199, 500));
-    journal.wait(MINUTE);
+    journal.wait(MINUTE).bet(8, MAKER, 199, 500).wait(MINUTE);
     journal
 }
 
-/// Account 1 backs, and the lay price then shortens to `lay`.
-fn bet_before_move(journal: &mut Journal, delay: u64, lay: u32) {
-    journal.bet(1, MAKER, 199, 500).wait(delay).quote(lay, lay + 1).wait(MINUTE).quote(199, 201);
+/// Account 1 backs at 1.99, and `delay` later the runner trades at `price`. A second after that it is back.
+fn bet_before_move(journal: &mut Journal, delay: u64, price: u32) {
+    journal.bet(1, MAKER, 199, 500).wait(delay).bet(7, MAKER, price, 500);
+    journal.wait(SECOND).bet(8, MAKER, 199, 500).wait(MINUTE).bet(8, MAKER, 199, 500).wait(MINUTE);
 }
 
 #[test]
-fn six_hits_at_a_rate_of_9_percent_score_12_and_five_do_not() {
+fn four_bets_that_gain_three_points_at_a_rate_of_9_percent_score_12_and_three_do_not() {
     let market = tennis();
-    // 1.81 to 1.82 is 5.1 points above 2.00, and 1.82 to 1.83 only 4.8.
-    for (hits, delay, lay, expected) in [
-        (6, 10 * SECOND, 181, true),
-        (5, SECOND, 181, false),
-        (6, 10 * SECOND + 1, 181, false),
-        (6, SECOND, 182, false),
+    // 1.87 is 3.2 points above 1.99, and 1.88 only 2.9. After a silence, the first price counts.
+    for row @ (hits, delay, price, expected) in [
+        (4, 4 * SECOND, 187, true),
+        (4, 8 * SECOND, 187, true),
+        (4, 5 * MINUTE, 187, true),
+        (4, 5 * MINUTE + 1, 187, false),
+        (4, 5 * SECOND, 187, false),
+        (3, 4 * SECOND, 187, false),
+        (4, 4 * SECOND, 188, false),
     ] {
         let mut journal = market.clone();
-        (0..hits).for_each(|_| bet_before_move(&mut journal, delay, lay));
+        (0..hits).for_each(|_| bet_before_move(&mut journal, delay, price));
         let alerts = journal.alerts(Rule::LateBetting);
-        let found: Vec<_> = alerts.iter().map(|alert| (alert.subject, alert.hold, &*alert.figures[0].value)).collect();
-        // At a constant 0.09 the score would be 12.3. The hits themselves raise the rate a little.
-        assert_eq!(
-            found,
-            Vec::from_iter(expected.then_some((Subject::Account(1), true, "12.2"))),
-            "{hits} {delay} {lay}"
-        );
+        let found: Vec<_> = alerts.iter().map(|alert| (alert.subject, alert.hold, alert.leaves.len())).collect();
+        assert_eq!(found, Vec::from_iter(expected.then_some((Subject::Account(1), true, 4))), "{row:?}");
     }
 }
 
 #[test]
-fn misses_lower_the_score_and_a_burst_of_bets_counts_once() {
-    let mut missing = tennis();
-    let mut burst = missing.clone();
-    for lay in [181, 181, 181, 197, 181, 181, 181] {
-        bet_before_move(&mut missing, SECOND, lay);
+fn misses_and_many_earlier_bets_lower_the_score_and_a_burst_counts_little() {
+    let [mut missing, mut busy, mut burst] = [(); 3].map(|()| tennis());
+    [187, 187, 199, 187, 187].into_iter().for_each(|price| bet_before_move(&mut missing, 4 * SECOND, price));
+    [199; 30].into_iter().chain([187; 4]).for_each(|price| bet_before_move(&mut busy, 4 * SECOND, price));
+    for mut journal in [missing, busy] {
+        assert!(journal.suspects(Rule::LateBetting).is_empty());
+        bet_before_move(&mut journal, 4 * SECOND, 187);
+        assert_eq!(journal.suspects(Rule::LateBetting), [1]);
     }
-    assert!(missing.suspects(Rule::LateBetting).is_empty());
-    bet_before_move(&mut missing, SECOND, 181);
-    assert_eq!(missing.suspects(Rule::LateBetting), [1]);
-    (0..9).for_each(|_| _ = burst.bet(1, MAKER, 199, 500).wait(SECOND / 2));
-    bet_before_move(&mut burst, SECOND, 181);
-    assert!(burst.suspects(Rule::LateBetting).is_empty());
+    (0..7).for_each(|_| _ = burst.bet(1, MAKER, 199, 500).wait(SECOND));
+    assert!(burst.bet(7, MAKER, 187, 500).wait(MINUTE).bet(7, MAKER, 187, 500).suspects(Rule::LateBetting).is_empty());
 }
 
 #[test]

@@ -82,12 +82,16 @@ async fn a_dump_leads_to_a_case_a_refused_withdrawal_a_dismissal_and_a_payout() 
         command.env("STAKEHOLD_URL", &urls).env("STAKEHOLD_TOKEN", token);
         command
     };
-    let (token, [receiver, giver, maker]) = (target.token.as_deref().unwrap(), [1, 2, 3]);
+    let [receiver, giver, maker] = [1, 2, 3];
     let customers_token = operator.customer(receiver, 50_000).await;
     operator.customer(giver, 90_000).await;
     operator.customer(maker, 10_000).await;
     assert!(failure(command(&customers_token, &["watch"]).output().unwrap()).contains("the role `risk`"));
-    let watcher = Running::start(&mut command(token, &["watch", "--log-level", "error"]));
+    let key = operator.post("/v1/service-keys", json!({"name": "watcher", "roles": ["risk"]})).await;
+    let ports = stakehold::tools::harness::Ports::reserve().unwrap();
+    let metrics = format!("127.0.0.1:{}", ports.first());
+    let args = ["watch", "--log-level", "error", "--metrics", &metrics];
+    let watcher = Running::start(&mut command(key["token"].as_str().unwrap(), &args));
 
     // Account 4 lays the whole field with the margin of one runner, takes that back, and a runner is removed.
     let race = operator.market(2).await;
@@ -123,6 +127,9 @@ async fn a_dump_leads_to_a_case_a_refused_withdrawal_a_dismissal_and_a_payout() 
     assert_eq!(operator.withdraw(receiver, &winnings).await, Err(ApiError::Refused(Refusal::WithdrawalHeld).into()));
     operator.post(&format!("/v1/cases/{}/dismiss", case["case"]), json!({})).await;
     assert_eq!(operator.withdraw(receiver, &winnings).await.unwrap()["available"], 0);
+    let scraper = HttpClient::new(&Target { http: format!("http://{metrics}"), ..Target::default() }).unwrap();
+    let text = scraper.exchange(hyper::Method::GET, "/metrics", bytes::Bytes::new()).await.unwrap();
+    assert!(String::from_utf8_lossy(&text).contains("\nstakehold_watch_cases_total 2\n"), "{text:?}");
     watcher.stop().await;
 }
 

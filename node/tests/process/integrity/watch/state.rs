@@ -3,30 +3,20 @@
 use stakehold::tools::watch::{Detectors, Event, Settings, scan};
 use stakehold_actors::domain::cases::Rule;
 
-use super::{
-    accounts::{huge_bet, ordinary_betting},
-    journal::{DAY, Journal, MINUTE},
-};
+use super::journal::{DAY, Journal, MINUTE};
 
 #[test]
 fn saving_and_resuming_anywhere_gives_the_same_alerts() {
     let (mut journal, settings) = (Journal::new(), Settings::default());
-    ordinary_betting(&mut journal, 21);
-    let trained = journal.events.len();
-    journal.market = 1;
     journal.wait(MINUTE).open(2).pay(2, 100_000).wait(8 * DAY).login(2, "LOGIN", true).login(2, "CREDENTIALS", false);
     journal.wait(MINUTE).dump(20_000).dump(20_000).quote(150, 151);
-    journal.market = 30;
-    huge_bet(&mut journal);
     let expected = journal.alerts_with(&settings);
-    for rule in [Rule::Dumping, Rule::Takeover, Rule::Odds, Rule::Anomaly] {
+    for rule in [Rule::Dumping, Rule::Takeover, Rule::Odds] {
         assert!(expected.iter().any(|alert| alert.rule == rule), "{rule:?}");
     }
     let (mut detectors, mut alerts) = (Detectors::default(), Vec::new());
-    for (index, line) in journal.lines().iter().enumerate() {
-        if index >= trained || index % 997 == 0 {
-            detectors = postcard::from_bytes(&postcard::to_stdvec(&detectors).unwrap()).unwrap();
-        }
+    for line in &journal.lines() {
+        detectors = postcard::from_bytes(&postcard::to_stdvec(&detectors).unwrap()).unwrap();
         alerts.extend(detectors.step(&settings, &Event::parse(line).unwrap()));
     }
     assert_eq!(alerts, expected);

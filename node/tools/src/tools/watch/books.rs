@@ -14,7 +14,7 @@ use stakehold_actors::domain::{
 
 use super::{
     DAY_MS, Leaf,
-    event::{self, Body, Event, Fill, Order, Runner},
+    event::{self, Body, Event, Fill, Order},
     tables::{Table, Trim, push_bounded},
 };
 use crate::protocol::json::markets::RunnerStatus;
@@ -46,7 +46,6 @@ pub enum Fact {
     /// More of an order was cancelled.
     Cancelled {
         order: Order,
-        amount: f64,
     },
     Fair(Move),
     RunnerRemoved {
@@ -54,7 +53,6 @@ pub enum Fact {
     },
     Settled {
         market: u64,
-        runners: Vec<Runner>,
     },
 }
 
@@ -161,7 +159,7 @@ impl Books {
             Body::Fill(fill) => self.market(fill.market, event).fill(*fill, event, facts),
             Body::Market(state) if state.status == MarketStatus::Closed => {
                 self.markets.remove(state.market);
-                facts.push(Fact::Settled { market: state.market, runners: state.runners.clone() });
+                facts.push(Fact::Settled { market: state.market });
             }
             Body::Market(state) => self.market(state.market, event).define(state, facts),
             _ => {}
@@ -209,7 +207,7 @@ impl Market {
                 facts.push(Fact::Placed { order, ticks_behind });
             }
             Some(before) if order.cancelled > before => {
-                facts.push(Fact::Cancelled { order, amount: order.cancelled - before });
+                facts.push(Fact::Cancelled { order });
             }
             _ => {}
         }

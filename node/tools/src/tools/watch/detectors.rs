@@ -1,22 +1,24 @@
 //! The state of all detectors, and the step that passes an event to each.
 
+mod first_layout;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::cases::Rule;
 
+pub(super) use self::first_layout::FirstLayout;
 use super::{
     Alert, DAY_MS, Event, HOUR_MS, Leaf, Rates, Settings, Subject,
     books::Books,
     books::Fact,
     event::Body,
-    model::Model,
     positions::Positions,
     rules::{
         Context, debt::Debt, dumping::Dumping, late::LateBetting, odds::Odds, spoofing::Spoofing, takeover::Takeover,
         traffic::Traffic, velocity::Velocity, wash::Wash,
     },
-    tables::{Table, Trim},
+    tables::{Rolling, Table, Trim},
     wallets::Wallets,
 };
 
@@ -38,7 +40,8 @@ pub struct Detectors {
     debt: Debt,
     odds: Odds,
     traffic: Traffic,
-    pub(super) model: Model,
+    /// By account: the orders that it has placed.
+    orders: Table<u64, Rolling<DAY_MS, HOUR_MS>>,
     /// The key of each recent case: rule, subject and UTC day.
     raised: Table<(Rule, Subject, u64), ()>,
     /// Each cell's last sequence.
@@ -105,7 +108,7 @@ impl Detectors {
                 self.dumping.bet(bet);
                 self.spoofing.bet(bet);
                 self.velocity.bet(bet);
-                self.late.bet(bet, &mut self.positions, context);
+                self.late.bet(bet, context);
             }
             Fact::Match { ref taker, ref maker } => {
                 self.positions.pair(taker, maker);
@@ -114,24 +117,23 @@ impl Detectors {
                 self.takeover.matched(taker, maker, context);
             }
             Fact::Placed { ref order, ticks_behind } => {
-                self.positions.touch(order.market, order.account, context.at).placed += order.size;
+                self.orders.touch(order.account, context.at).add(context.at, 1.0);
                 self.spoofing.placed(order, ticks_behind, &self.books, context);
             }
-            Fact::Cancelled { ref order, amount } => {
-                self.positions.touch(order.market, order.account, context.at).cancelled += amount;
-                self.spoofing.cancelled(order, context);
+            Fact::Cancelled { ref order } => {
+                let orders = self.orders.get(order.account).map_or(0.0, |orders| orders.sum(context.at));
+                self.spoofing.cancelled(order, orders, context);
             }
             Fact::Fair(ref moved) => {
-                self.late.moved(moved, &mut self.positions, context);
+                self.late.moved(moved, context);
                 self.odds.moved(moved, context);
             }
             Fact::RunnerRemoved { market } => {
                 self.odds.forget(market);
                 self.late.runner_removed(market);
             }
-            Fact::Settled { market, ref runners } => {
-                self.late.close(market, &mut self.positions, context);
-                self.model.settled(market, runners, &self.positions, &self.wallets, context);
+            Fact::Settled { market } => {
+                self.late.close(market);
                 self.positions.close(market);
                 self.wash.close(market);
                 self.odds.forget(market);
@@ -192,7 +194,7 @@ impl Detectors {
         self.takeover.trim(trim);
         self.debt.trim(trim);
         self.odds.trim(trim);
-        self.model.trim(trim);
+        self.orders.trim(DAY_MS, trim);
         self.raised.trim(2 * DAY_MS, trim);
         self.evicted = trim.evicted;
     }

@@ -4,8 +4,9 @@
 //! rules join cells, so every source merges the cells by time first. Small disorder between cells does no harm.
 //!
 //! - Sources: [`live`] follows a cluster and files cases, [`scan()`] reads saved events, and [`eval`] makes them up.
-//! - `detectors`: the whole state. It passes each event to `books`, and the resulting facts to `rules` and `model`.
+//! - `detectors`: the whole state. It passes each event to `books`, and the resulting facts to `rules`.
 //! - `positions`, `wallets`: what several rules need to know about accounts.
+//! - `rings`: finds the accounts that deal mostly with each other.
 //! - `tables`: the containers that bound memory.
 
 mod alert;
@@ -16,8 +17,8 @@ pub mod eval;
 mod event;
 #[doc(hidden)]
 pub mod live;
-mod model;
 mod positions;
+mod rings;
 mod rules;
 mod scan;
 mod settings;

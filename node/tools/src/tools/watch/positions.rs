@@ -1,9 +1,7 @@
-//! What each account has done in each open market, and with whom.
-
-use std::collections::BTreeMap;
+//! What each account has matched in each open market, and with whom. A volume is a sum of backers' stakes, whichever side
+//! the account took.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::types::Side;
 
 use super::{
     Leaf,
@@ -14,25 +12,9 @@ use super::{
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Positions {
     /// By market and account.
-    accounts: Table<(u64, u64), Position>,
-    /// Matched volume by market, account and counterparty, with the last fill.
-    pairs: Table<(u64, u64, u64), (f64, Option<Leaf>)>,
-}
-
-/// A volume is a sum of backers' stakes, whichever side the account took.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Position {
-    pub volume: f64,
-    pub in_play_volume: f64,
-    pub risk: f64,
-    pub placed: f64,
-    pub cancelled: f64,
-    /// The bets that the late-betting rule has scored, and the hits among them.
-    pub scored: u32,
-    pub hits: u32,
-    /// By runner: the profit if it wins, and if it loses.
-    pub outcomes: BTreeMap<u64, (f64, f64)>,
-    pub last_fill: Option<Leaf>,
+    pub volumes: Table<(u64, u64), f64>,
+    /// By market, account and counterparty, with the last fill.
+    pub pairs: Table<(u64, u64, u64), (f64, Option<Leaf>)>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -44,21 +26,8 @@ pub struct Counterparty {
 }
 
 impl Positions {
-    pub fn touch(&mut self, market: u64, account: u64, at: u64) -> &mut Position {
-        self.accounts.touch((market, account), at)
-    }
-
-    pub fn bet(&mut self, bet: &Bet) {
-        let fill = bet.fill;
-        let position = self.touch(fill.market, fill.account, bet.at);
-        position.volume += fill.size;
-        position.in_play_volume += if bet.in_play { fill.size } else { 0.0 };
-        position.risk += bet.risk();
-        position.last_fill = Some(bet.leaf);
-        let stake = if fill.side == Side::Back { fill.size } else { -fill.size };
-        let (if_wins, if_loses) = position.outcomes.entry(fill.runner).or_default();
-        *if_wins += stake * (f64::from(fill.price) / 100.0 - 1.0);
-        *if_loses -= stake;
+    pub fn bet(&mut self, Bet { fill, at, .. }: &Bet) {
+        *self.volumes.touch((fill.market, fill.account), *at) += fill.size;
     }
 
     pub fn pair(&mut self, taker: &Bet, maker: &Bet) {
@@ -71,28 +40,28 @@ impl Positions {
 
     /// The share of an account's volume in a market that it matched with `other`.
     pub fn share(&self, market: u64, account: u64, other: u64) -> f64 {
-        let volume = self.accounts.get((market, account)).map_or(0.0, |position| position.volume);
+        let volume = self.volumes.get((market, account)).copied().unwrap_or_default();
         let shared = self.pairs.get((market, account, other)).map_or(0.0, |(volume, _)| *volume);
         if volume > 0.0 { (shared / volume).min(1.0) } else { 0.0 }
     }
 
-    pub fn top_counterparty(&self, market: u64, account: u64) -> Option<Counterparty> {
+    pub fn counterparties(&self, market: u64, account: u64) -> impl Iterator<Item = Counterparty> {
+        let volume = self.volumes.get((market, account)).copied().unwrap_or(f64::INFINITY);
         let all = self.pairs.range((market, account, 0)..=(market, account, u64::MAX));
-        let ((_, _, top), &(_, last_fill)) = all.max_by(|a, b| a.1.0.total_cmp(&b.1.0))?;
-        Some(Counterparty { account: top, share: self.share(market, account, top), last_fill })
-    }
-
-    pub fn in_market(&self, market: u64) -> impl Iterator<Item = (u64, &Position)> {
-        self.accounts.range((market, 0)..=(market, u64::MAX)).map(|((_, account), position)| (account, position))
+        all.map(move |((.., account), &(shared, last_fill))| Counterparty {
+            account,
+            share: (shared / volume).min(1.0),
+            last_fill,
+        })
     }
 
     pub fn close(&mut self, market: u64) {
-        self.accounts.remove_range((market, 0)..=(market, u64::MAX));
+        self.volumes.remove_range((market, 0)..=(market, u64::MAX));
         self.pairs.remove_range((market, 0, 0)..=(market, u64::MAX, u64::MAX));
     }
 
     pub fn trim(&mut self, trim: &mut Trim) {
-        self.accounts.trim(MARKET_LIFE_MS, trim);
+        self.volumes.trim(MARKET_LIFE_MS, trim);
         self.pairs.trim(MARKET_LIFE_MS, trim);
     }
 }

@@ -68,6 +68,11 @@ impl<K: Ord + Copy, V> Table<K, V> {
         self.0.extract_if(keys, |_, _| true).for_each(drop);
     }
 
+    pub fn map<L: Ord, W>(self, change: impl Fn(K, V) -> (L, W)) -> Table<L, W> {
+        let entries = self.0.into_iter().map(|(key, (changed, value))| (changed, change(key, value)));
+        Table(entries.map(|(changed, (key, value))| (key, (changed, value))).collect())
+    }
+
     pub fn retain(&mut self, keep: impl Fn(&V) -> bool) {
         self.0.retain(|_, (_, value)| keep(value));
     }

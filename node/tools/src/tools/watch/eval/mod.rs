@@ -1,6 +1,6 @@
 //! Measures the detectors on recorded markets with made-up accounts and made-up fraud.
 //!
-//! A round deals the recordings twice: once to honest accounts only, which also trains the model, and once with schemes
+//! A round deals the recordings twice: once to honest accounts only, and once with schemes
 //! injected. The detectors get the events directly, without a cluster.
 //!
 //! - `tape`: reads the recordings.
@@ -19,7 +19,7 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use self::{deal::Crowd, dice::Dice, report::Tally, schemes::Scheme, script::Script, tape::Tape};
 pub use self::{report::Report, schemes::STRENGTHS};
-use super::{Alert, Detectors, Settings, model::Model};
+use super::{Alert, Detectors, Settings};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
@@ -33,18 +33,13 @@ pub struct Plan {
 /// If a path cannot be read, or holds no market with offers and trades.
 pub fn evaluate(paths: &[PathBuf], settings: &Settings, plan: Plan) -> Result<Report, String> {
     let tapes = tape::read(paths)?;
-    let (mut dice, mut tally, mut model) = (Dice::new(plan.seed), Tally::default(), Model::default());
+    let (mut dice, mut tally) = (Dice::new(plan.seed), Tally::default());
     for _ in 0..plan.rounds {
         for injects in [false, true] {
             let (script, honest, schemes) = compose(&tapes, plan.accounts, injects, &mut dice);
-            // Schemes are far more common here than in life, so the model must not keep them.
             let mut detectors = Detectors::default();
-            detectors.model = model.clone();
             let alerts: Vec<Alert> = script.events().flat_map(|event| detectors.step(settings, &event)).collect();
-            tally.add(&alerts, honest.len(), &schemes, model.is_trained());
-            if !injects {
-                model = detectors.model;
-            }
+            tally.add(&alerts, honest.len(), &schemes);
         }
     }
     Ok(tally.report(&tapes, plan))

@@ -11,7 +11,7 @@ use crate::tools::watch::{Alert, Subject};
 /// The strength that [`Report::recall`] is for.
 const MAIN_STRENGTH: u32 = 2;
 
-/// Rules go by their names. The model's alerts count only in [`Self::model`].
+/// Rules go by their names. `rings` are the schemes of `dumping` and `wash` with three to five accounts.
 #[derive(Debug, Serialize)]
 pub struct Report {
     /// Always true: only the prices and sizes are real.
@@ -42,11 +42,10 @@ pub struct Found {
     pub injected: usize,
 }
 
-/// Covers the deals that began with a trained model, and the schemes that have accounts.
+/// There is no model, so this reads as that of an untrained one.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct ModelReport {
     pub schemes: usize,
-    /// By any rule.
     pub found_by_rules: usize,
     pub found_by_model: usize,
     pub found_by_either: usize,
@@ -65,15 +64,11 @@ pub struct Tally {
     cheats: usize,
     reported: usize,
     reported_rightly: usize,
-    model: ModelReport,
-    /// In the deals with a trained model.
-    scored: usize,
-    scored_wrongly: usize,
 }
 
 impl Tally {
     /// Counts one deal.
-    pub fn add(&mut self, alerts: &[Alert], honest: usize, schemes: &[Scheme], is_trained: bool) {
+    pub fn add(&mut self, alerts: &[Alert], honest: usize, schemes: &[Scheme]) {
         let guilty: BTreeSet<Subject> = schemes.iter().flat_map(|scheme| scheme.subjects.iter().copied()).collect();
         let subjects = |is_wanted: &dyn Fn(&Alert) -> bool| -> BTreeSet<Subject> {
             alerts.iter().filter(|alert| is_wanted(alert)).map(|alert| alert.subject).collect()
@@ -85,12 +80,17 @@ impl Tally {
             let reported = subjects(&|alert| alert.rule == rule);
             *self.false_alarms.entry(rule.name()).or_default() += reported.difference(&guilty).count();
             for scheme in schemes.iter().filter(|scheme| scheme.rule == rule) {
-                let counts = self.by_strength.entry(rule.name()).or_default().entry(scheme.strength).or_default();
+                let counts = self
+                    .by_strength
+                    .entry(if scheme.is_ring { "rings" } else { rule.name() })
+                    .or_default()
+                    .entry(scheme.strength)
+                    .or_default();
                 counts.injected += 1;
                 counts.found += usize::from(names(&reported, scheme));
             }
         }
-        let by_rules = subjects(&|alert| alert.rule != Rule::Anomaly);
+        let by_rules = subjects(&|_| true);
         self.honest += honest;
         self.accused += honest_accounts(&by_rules);
         self.held += honest_accounts(&subjects(&|alert| alert.hold));
@@ -99,18 +99,6 @@ impl Tally {
             self.cheats += guilty.iter().filter(is_account).count();
             self.reported += by_rules.len();
             self.reported_rightly += by_rules.intersection(&guilty).count();
-        }
-        if is_trained {
-            let by_model = subjects(&|alert| alert.rule == Rule::Anomaly);
-            self.scored += honest;
-            self.scored_wrongly += honest_accounts(&by_model);
-            for scheme in schemes.iter().filter(|scheme| scheme.subjects.iter().any(|subject| is_account(&subject))) {
-                let (rules, model) = (names(&by_rules, scheme), names(&by_model, scheme));
-                self.model.schemes += 1;
-                self.model.found_by_rules += usize::from(rules);
-                self.model.found_by_model += usize::from(model);
-                self.model.found_by_either += usize::from(rules || model);
-            }
         }
     }
 
@@ -134,7 +122,7 @@ impl Tally {
             false_alarms: self.false_alarms,
             false_alarms_per_1000: per_1000(self.accused, self.honest).unwrap_or(0.0),
             false_holds_per_1000: per_1000(self.held, self.honest).unwrap_or(0.0),
-            model: ModelReport { false_alarms_per_1000: per_1000(self.scored_wrongly, self.scored), ..self.model },
+            model: ModelReport::default(),
         }
     }
 }

@@ -68,7 +68,7 @@ impl<'a> Filer<'a> {
             Ok((200..300, _)) => return Ok(Answer::Accepted),
             Ok((401, body)) => return Err(rest::failure(401, &body).into()),
             Ok((403, _)) => {
-                let needed = "The watcher needs the operator's token, or that of staff with the role `risk`.";
+                let needed = "The watcher needs a service key with the role `risk`, or the operator's token.";
                 return Err(WatchError::Permanent(needed.into()));
             }
             Ok((status @ (408 | 429 | 500..), body)) => rest::failure(status, &body),

@@ -6,22 +6,26 @@
 //! - `merge`: one stream per cell, merged by time.
 //! - `filing`: sends a case.
 //! - `metrics`: samples the nodes' traffic.
+//! - `exporter`: the watcher's own metrics.
 //! - `store`: the state file.
 
+mod exporter;
 mod filing;
 mod merge;
 mod metrics;
 mod store;
 
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     convert::Infallible,
+    net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
+use futures::future::OptionFuture;
 use stakehold_raft::seam::Clock as _;
-use tokio::{sync::Notify, time::sleep};
+use tokio::{net::TcpListener, sync::Notify, time::sleep};
 
 use self::{
     filing::{Filer, Outcome},
@@ -50,6 +54,8 @@ pub struct Options {
     pub targets: Vec<Target>,
     pub settings: Settings,
     pub state: PathBuf,
+    /// Where to serve metrics.
+    pub metrics: Option<SocketAddr>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -68,6 +74,8 @@ pub async fn run(options: &Options, stop: impl Future<Output = ()>) -> Result<()
     let mut stop = std::pin::pin!(stop);
     let mut saved = store::load(&options.state)?;
     let nodes = HttpClient::for_each_node(&options.targets)?;
+    let unusable = |error| WatchError::Permanent(format!("The address of --metrics cannot be used: {error}."));
+    let listener = OptionFuture::from(options.metrics.map(TcpListener::bind)).await.transpose().map_err(unusable)?;
     loop {
         let Origin { cluster, cells, .. } = tokio::select! {
             origin = origin(&options.targets, &nodes) => origin?,
@@ -82,13 +90,22 @@ pub async fn run(options: &Options, stop: impl Future<Output = ()>) -> Result<()
         tracing::info!(cluster, cells, resumed = saved.is_some(), "watching");
         let fresh = || Saved::new(cluster, Detectors::starting_at(clock.now_ms().saturating_sub(WEEK_MS)));
         let saved = RefCell::new(saved.take().unwrap_or_else(fresh));
-        let watcher = Watcher { options, nodes: &nodes, clock, saved, alerted: Notify::new() };
+        let watcher = Watcher {
+            options,
+            nodes: &nodes,
+            clock,
+            saved,
+            alerted: Notify::new(),
+            filed: Cell::new(0),
+            latest: Cell::new(0),
+        };
         watcher.save()?;
         let ended = tokio::select! {
             biased;
             () = &mut stop => Ok(()),
             Err(error) = watcher.file() => Err(error),
             never = watcher.sample() => match never {},
+            never = exporter::serve(listener.as_ref(), || watcher.metrics()) => match never {},
             never = watcher.keep_saving() => match never {},
             ended = watcher.detect(cells) => match ended {
                 Ok(Mismatch) => continue,
@@ -126,6 +143,9 @@ struct Watcher<'a> {
     clock: SystemClock,
     saved: RefCell<Saved>,
     alerted: Notify,
+    filed: Cell<u64>,
+    /// The time of the latest event.
+    latest: Cell<u64>,
 }
 
 impl Watcher<'_> {
@@ -140,6 +160,7 @@ impl Watcher<'_> {
             match merge.next(&self.clock).await {
                 Item::Event { event, cursor } => {
                     let mut saved = self.saved.borrow_mut();
+                    self.latest.set(event.at);
                     saved.cursors.insert(event.leaf.cell, cursor);
                     let alerts = saved.detectors.step(&self.options.settings, &event);
                     self.queue(&mut saved, alerts);
@@ -175,7 +196,10 @@ impl Watcher<'_> {
                 continue;
             };
             match filer.file(&alert).await? {
-                Outcome::Done => drop(self.saved.borrow_mut().unfiled.pop_front()),
+                Outcome::Done => {
+                    self.saved.borrow_mut().unfiled.pop_front();
+                    self.filed.update(|filed| filed + 1);
+                }
                 Outcome::Retry => {
                     // The next alert may be for a cell that is available.
                     self.saved.borrow_mut().unfiled.rotate_left(1);
@@ -216,6 +240,21 @@ impl Watcher<'_> {
                 tracing::warn!(entries = evicted - evicted_before, "dropped evidence early; raise `entries_max`");
             }
         }
+    }
+
+    fn metrics(&self) -> [exporter::Metric; 5] {
+        let Saved { detectors, unfiled, .. } = &*self.saved.borrow();
+        [
+            ("events_total", "Events that the rules have read", detectors.events()),
+            (
+                "last_event_timestamp_seconds",
+                "The time of the latest one since the start, or 0",
+                self.latest.get() / 1_000,
+            ),
+            ("cases_total", "Cases that the cluster has answered", self.filed.get()),
+            ("cases_unfiled", "Cases that wait for the cluster", unfiled.len() as u64),
+            ("evicted_total", "Entries that entries_max has cost", detectors.evicted()),
+        ]
     }
 
     fn save(&self) -> Result<(), WatchError> {

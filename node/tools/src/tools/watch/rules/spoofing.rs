@@ -8,18 +8,20 @@ use stakehold_actors::domain::{cases::Rule, types::Side};
 use super::Context;
 use crate::tools::watch::{
     Alert, DAY_MS, Leaf, MINUTE_MS, SECOND_MS, Subject,
-    alert::money,
+    alert::{money, percent},
     books::{Bet, Books},
     event::Order,
     tables::{Table, Trim, quantile},
 };
 
-const SIZE_FACTOR: f64 = 5.0;
+const SIZE_FACTOR: f64 = 3.0;
 /// Orders that a market needs for a median.
 const SIZES_MIN: usize = 8;
-const TICKS_BEHIND_MAX: usize = 3;
+const TICKS_BEHIND_MAX: usize = 5;
 const CANCELLED_SHARE: f64 = 0.9;
-const LIFE_MS: u64 = 10 * SECOND_MS;
+const LIFE_MS: u64 = 15 * SECOND_MS;
+/// Among many orders, some look like this by chance.
+const ORDER_SHARE: f64 = 0.1;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Spoofing {
@@ -71,7 +73,8 @@ impl Spoofing {
         }
     }
 
-    pub fn cancelled(&mut self, order: &Order, context: &mut Context<'_>) {
+    /// `orders` is the number that the account has placed in the last day.
+    pub fn cancelled(&mut self, order: &Order, orders: f64, context: &mut Context<'_>) {
         let at = context.at;
         if order.cancelled / order.size < CANCELLED_SHARE {
             return;
@@ -85,12 +88,12 @@ impl Spoofing {
         episodes.retain(|episode| episode.at + DAY_MS > at && episode.traded != traded);
         episodes.push_back(Episode { at, placed, traded, cancelled: context.leaf });
         let (times, threshold) = (episodes.len() as u64, context.settings.spoofing_times);
-        if times < threshold {
+        if times < threshold || (times as f64) < ORDER_SHARE * orders {
             return;
         }
         let summary = format!(
             "Account {} showed a large order near the best price, traded the other side and cancelled the order within \
-             10 s, {times} times in a day. The last order was for {} on runner {} of market {}.",
+             15 s, {times} times in a day. The last order was for {} on runner {} of market {}.",
             order.account,
             money(order.size),
             order.runner,
@@ -98,6 +101,7 @@ impl Spoofing {
         );
         let alert = Alert::new(Rule::Spoofing, Subject::Account(order.account), at, summary)
             .figure("Times in 24 hours", times, threshold)
+            .figure("Share of its orders", percent(times as f64 / orders.max(times as f64)), percent(ORDER_SHARE))
             .figure("Size of the last order", money(order.size), money(SIZE_FACTOR * median));
         context.alerts.push(alert.citing(episodes.drain(..).flat_map(|e| [e.placed, e.traded, e.cancelled])));
     }

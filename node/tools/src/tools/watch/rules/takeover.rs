@@ -1,4 +1,4 @@
-//! Account takeover: within an hour of a login from a new network, the credentials change and the money leaves.
+//! Account takeover: within two hours of a login from a new network, the credentials change and the money leaves.
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::cases::Rule;
@@ -13,7 +13,8 @@ use crate::tools::watch::{
     wallets::Wallets,
 };
 
-const DRAINED_SHARE: f64 = 0.8;
+const DRAINED_SHARE: f64 = 0.7;
+const VISIT_MS: u64 = 2 * HOUR_MS;
 
 /// By account.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -36,7 +37,7 @@ struct Visit {
 impl Takeover {
     pub fn login(&mut self, login: &Login, wallets: &Wallets, context: &Context<'_>) {
         let (account, at) = (login.account, context.at);
-        let earlier = self.0.remove(account).filter(|visit| at <= visit.login_at + HOUR_MS);
+        let earlier = self.0.remove(account).filter(|visit| at <= visit.login_at + VISIT_MS);
         let begun = || wallets.get(account).map(|wallet| Visit { balance: wallet.available, ..Visit::default() });
         let Some(mut visit) = earlier.or_else(|| begun().filter(|_| login.new_network)) else { return };
         if login.new_network {
@@ -74,12 +75,12 @@ impl Takeover {
     }
 
     pub fn trim(&mut self, trim: &mut Trim) {
-        self.0.trim(2 * HOUR_MS, trim);
+        self.0.trim(2 * VISIT_MS, trim);
     }
 
     fn drain(&mut self, account: u64, context: &mut Context<'_>, add: impl FnOnce(&mut Visit)) {
         let (at, amount) = (context.at, context.settings.takeover_amount as f64);
-        let is_suspect = |visit: &&mut Visit| visit.has_changed_credentials && at <= visit.login_at + HOUR_MS;
+        let is_suspect = |visit: &&mut Visit| visit.has_changed_credentials && at <= visit.login_at + VISIT_MS;
         let Some(visit) = self.0.get_mut(account).filter(is_suspect) else { return };
         add(visit);
         cite(&mut visit.leaves, context.leaf);

@@ -47,16 +47,21 @@ impl Cheat<'_> {
         let giver = self.bettor();
         let receivers: Vec<u64> = (0..1 + u32::from(self.dice.chance(0.25))).map(|_| self.bettor()).collect();
         for (part, &receiver) in self.dice.split(value, 1, 6).into_iter().zip(receivers.iter().cycle()) {
-            let Trade { at, level, .. } = self.any_trade();
-            let (chance, discount) = (chance_of(level.price), 1.0 - self.dice.between(0.15, 0.6));
-            // The receiver takes the likelier outcome at too low a price.
-            let (side, price) = match chance >= 0.5 || self.dice.chance(0.5) && chance >= 0.1 {
-                true => (Side::Lay, price_of(chance * discount)),
-                false => (Side::Back, price_of((1.0 - (1.0 - chance) * discount).min(0.99))),
-            };
-            let stake = (part / (chance / chance_of(price) - 1.0).abs().max(0.01)).ceil();
-            self.script.trade(at, self.tape.market, [receiver, giver], Level { side, price, ..level }, stake);
+            self.pass(giver, receiver, part);
         }
+    }
+
+    /// One bet that passes an expected `part`.
+    pub(super) fn pass(&mut self, giver: u64, receiver: u64, part: f64) {
+        let Trade { at, level, .. } = self.any_trade();
+        let (chance, discount) = (chance_of(level.price), 1.0 - self.dice.between(0.15, 0.6));
+        // The receiver takes the likelier outcome at too low a price.
+        let (side, price) = match chance >= 0.5 || self.dice.chance(0.5) && chance >= 0.1 {
+            true => (Side::Lay, price_of(chance * discount)),
+            false => (Side::Back, price_of((1.0 - (1.0 - chance) * discount).min(0.99))),
+        };
+        let stake = (part / (chance / chance_of(price) - 1.0).abs().max(0.01)).ceil();
+        self.script.trade(at, self.tape.market, [receiver, giver], Level { side, price, ..level }, stake);
     }
 
     /// Makes `volume` at the traded prices, in 2 to 12 round trips on one runner, or for a quarter on any.
@@ -108,7 +113,7 @@ impl Cheat<'_> {
         }
     }
 
-    fn any_trade(&mut self) -> Trade {
+    pub(super) fn any_trade(&mut self) -> Trade {
         *self.dice.pick(&self.tape.trades).expect("a tape has trades")
     }
 }

@@ -2,10 +2,12 @@
 //! None uses a detector's code, settings or fair probability, so some slip through.
 //!
 //! - `betting`: in a recorded market.
+//! - `rings`: the same, with three to five accounts.
 //! - `elsewhere`: in accounts, and in markets of their own.
 
 mod betting;
 mod elsewhere;
+mod rings;
 
 use std::collections::BTreeMap;
 
@@ -24,6 +26,7 @@ const COVER_BETS_MAX: u64 = 6;
 pub struct Scheme {
     pub rule: Rule,
     pub strength: u32,
+    pub is_ring: bool,
     /// Who or what takes part.
     pub subjects: Vec<Subject>,
 }
@@ -59,9 +62,25 @@ pub fn inject(tape: &Tape, crowd: &Crowd, script: &mut Script, dice: &mut Dice) 
             }
             // A scheme that the market has no room for opens no account.
             if !cheat.subjects.is_empty() {
-                schemes.push(Scheme { rule, strength, subjects: std::mem::take(&mut cheat.subjects) });
+                schemes.push(Scheme { rule, strength, is_ring: false, subjects: std::mem::take(&mut cheat.subjects) });
             }
         }
+    }
+    for strength in STRENGTHS.repeat(COPIES) {
+        cheat.dump_in_ring(20_000.0 * f64::from(strength));
+        schemes.push(Scheme {
+            rule: Rule::Dumping,
+            strength,
+            is_ring: true,
+            subjects: std::mem::take(&mut cheat.subjects),
+        });
+        cheat.wash_in_ring(100_000.0 * f64::from(strength));
+        schemes.push(Scheme {
+            rule: Rule::Wash,
+            strength,
+            is_ring: true,
+            subjects: std::mem::take(&mut cheat.subjects),
+        });
     }
     (schemes, cheat.takers)
 }
