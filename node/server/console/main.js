@@ -28,10 +28,14 @@ const isCurrent = ({ path }) => currentPath().startsWith(path);
 
 function drawBar() {
   const { me, account, live, problem } = store;
+  const inCluster = Boolean(tabs().find(isCurrent)?.isCluster);
+  const other = tabs().find(({ isCluster = false }) => isCluster !== inCluster);
   patch(bar,
     brand(),
     h("nav", { class: "tabs", "aria-label": "Main" },
-      tabs().map((route) => link(route.tab, `#${route.path}`, isCurrent(route))),
+      tabs().filter(({ isCluster = false }) => isCluster === inCluster)
+        .map((route) => link(route.tab, `#${route.path}`, isCurrent(route))),
+      other && h("a", { href: `#${other.path}`, class: "area" }, inCluster ? "Business" : "Cluster"),
       h("a", { href: "/docs", class: "wide" }, "API")),
     h("div", "row",
       h("span", { role: "status" },
@@ -56,7 +60,8 @@ function leave() {
 function showScreen() {
   // Without a second factor, the only tab is the one that enrols it.
   const isHome = ["", "/sign-in", "/register", "/forgot"].includes(currentPath());
-  if (isHome || store.me.needs_factor) history.replaceState(null, "", `#${tabs()[0].path}`);
+  const home = tabs().find(({ isCluster }) => !isCluster || may("operate"));
+  if (isHome || store.me.needs_factor) history.replaceState(null, "", `#${home?.path}`);
   visit.abort();
   visit = new AbortController();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();

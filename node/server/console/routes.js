@@ -2,7 +2,6 @@
 
 import { h } from "./core/dom.js";
 import { forecastScreen } from "./operator/forecast.js";
-import { manageMarketScreen } from "./operator/market.js";
 import { manageMarketsScreen } from "./operator/markets.js";
 import { membersScreen } from "./operator/members.js";
 import { moneyScreen } from "./operator/money.js";
@@ -27,8 +26,10 @@ const lazy = (load, name) => async (root, signal, params) => {
   if (!signal.aborted) module[name](root, signal, params);
 };
 
+const manageMarketScreen = lazy(() => import("./operator/market.js"), "manageMarketScreen");
 const accountsScreen = lazy(() => import("./operator/accounts.js"), "accountsScreen");
 const accountDetailScreen = lazy(() => import("./operator/accounts.js"), "accountDetailScreen");
+const inboxScreen = lazy(() => import("./staff/inbox.js"), "inboxScreen");
 const approvalsScreen = lazy(() => import("./staff/approvals.js"), "approvalsScreen");
 const actsScreen = lazy(() => import("./staff/acts.js"), "actsScreen");
 const staffScreen = lazy(() => import("./staff/list.js"), "staffScreen");
@@ -46,14 +47,16 @@ const receiptScreen = lazy(() => import("./trading/receipt.js"), "receiptScreen"
 const securityScreen = lazy(() => import("./security/screen.js"), "securityScreen");
 
 /**
- * `path` is a regular expression, and plain text for a route with a `tab`. A caller's first tab is its home.
- * @type {{ path: string, screen: ConsoleScreen, right: string, tab?: string }[]}
+ * `path` is a regular expression, and plain text for a route with a `tab`. The tabs about the cluster are
+ * shown apart from the others.
+ * @type {{ path: string, screen: ConsoleScreen, right: string, tab?: string, isCluster?: boolean }[]}
  */
 export const ROUTES = [
-  { path: "/operator/overview", screen: overviewScreen, right: "oversee", tab: "Overview" },
-  { path: "/operator/nodes", screen: nodesScreen, right: "oversee", tab: "Nodes" },
-  { path: "/operator/members", screen: membersScreen, right: "oversee", tab: "Members" },
-  { path: "/operator/forecast", screen: forecastScreen, right: "oversee", tab: "Forecast" },
+  { path: "/operator/overview", screen: overviewScreen, right: "oversee", tab: "Overview", isCluster: true },
+  { path: "/operator/nodes", screen: nodesScreen, right: "oversee", tab: "Nodes", isCluster: true },
+  { path: "/operator/members", screen: membersScreen, right: "oversee", tab: "Members", isCluster: true },
+  { path: "/operator/forecast", screen: forecastScreen, right: "oversee", tab: "Forecast", isCluster: true },
+  { path: "/operator/inbox", screen: inboxScreen, right: "oversee", tab: "Inbox" },
   { path: "/operator/money", screen: moneyScreen, right: "audit", tab: "Money" },
   { path: "/operator/markets", screen: manageMarketsScreen, right: "oversee", tab: "Markets" },
   { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, right: "oversee" },

@@ -123,6 +123,7 @@ interface Match {
 }
 
 interface Order {
+  account?: number;
   order: number;
   market: number;
   runner: number;

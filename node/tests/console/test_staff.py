@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 from exchange import PASSWORD, Exchange
 from screens import act, button, enrol_app, fact, go, sign_in, submit, tabs, take_secret
 
-TRADER_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Sportsbook", "Approvals", "Staff", "Exchange"]
+TRADER_TABS = ["Inbox", "Markets", "Sportsbook", "Approvals", "Staff", "Exchange"]
 
 
 def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, visit):
@@ -28,7 +28,7 @@ def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, vi
     expect(tabs(page)).to_have_text(["Security", "API"])
     app = enrol_app(page)
     take_secret(page)
-    expect(tabs(page)).to_have_text([*TRADER_TABS, "Security", "API"])
+    expect(tabs(page)).to_have_text([*TRADER_TABS, "Security", "Cluster", "API"])
 
     button(page, "Sign out").click()
     sign_in(page, "newcomer", PASSWORD)

@@ -10,6 +10,7 @@ import { openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, link, notice } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
+import { citedBets } from "./bets.js";
 import { caseBadge, subject } from "./queue.js";
 
 const POLL_MS = 3000;
@@ -17,18 +18,18 @@ const APPROVALS_MAX = 1000;
 
 /** @type {Record<string, string>} */
 const RULES = {
-  dumping: "One account loses to another at prices far off the market",
-  wash: "Two accounts trade back and forth with little net position",
+  dumping: "Accounts lose to others at prices far off the market",
+  wash: "Two to five accounts trade in a circle with little net position",
   spoofing: "Large orders are cancelled after their owner has traded the other side",
   late_betting: "In-play bets keep landing just before the price moves their way",
   chargeback: "The payment provider has taken money back",
   payment: "The exchange and the payment provider disagree about a payment",
   velocity: "Money passes through an account with little betting",
   takeover: "Credentials change after a login on a new network, and the money leaves",
-  debt: "A non-runner leaves an account in debt after bets with one counterparty",
+  debt: "A non-runner leaves an account in debt after bets with few counterparties",
   odds: "A price moves sharply before play",
   traffic: "Requests, refusals or failed logins are far above their usual rate",
-  anomaly: "The model finds an account's betting unusual",
+  anomaly: "An account's betting is unusual",
 };
 
 /** @param {"Confirm" | "Dismiss"} verb @param {Case} found @param {() => void} done */
@@ -92,7 +93,9 @@ export function caseScreen(root, signal, [id]) {
   }
   /** @returns {Promise<[Case, StaffName[], { approvals: Approval[] }]>} */
   const load = () => Promise.all([get(`/cases/${id}`), readStaff(), get("/approvals", { limit: APPROVALS_MAX })]);
+  const bets = h("div");
   const view = resource(signal, load, ([found, staff, { approvals }]) => {
+    if (found.leaves.length && !bets.firstChild) bets.append(citedBets(signal, found.leaves));
     const waiting = approvals.find(({ deed }) =>
       deed.action === "dismiss_case" && deed.detail === `case ${found.case}`);
     return [
@@ -105,5 +108,5 @@ export function caseScreen(root, signal, [id]) {
       h("div", "main-and-side", evidenceCard(found), factsCard(found, staff)),
     ];
   }, POLL_MS);
-  root.append(view.element);
+  root.append(view.element, bets);
 }

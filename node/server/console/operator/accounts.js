@@ -1,19 +1,21 @@
 // The operator's search for accounts, and one account's page.
 
 import { caseList } from "../cases/queue.js";
-import { get } from "../core/api.js";
+import { get, send } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, money } from "../core/format.js";
 import { may } from "../core/rights.js";
+import { paymentQueue } from "../payments/all.js";
 import { protectionCards } from "../protection/screen.js";
 import { searchCard, tidy } from "../ui/controls.js";
-import { identityCard, pendingIdentities } from "../ui/identity.js";
+import { identityCard } from "../ui/identity.js";
 import { button, card, heading, link, notice } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
 import { statement } from "../ui/statement.js";
 import { table } from "../ui/table.js";
 import { balances, openTransfer } from "../ui/wallet.js";
 import { openCap, openDiscount, openNewAccount } from "./account-forms.js";
+import { accountBets } from "./bets.js";
 import { loginCards } from "./login.js";
 
 const PAGE_ROWS = 50;
@@ -45,11 +47,12 @@ async function scan(signal, after, matches) {
 }
 
 /**
- * The account whose number is `text`, if any.
+ * The account whose number, login name or e-mail address is `text`, if any.
  * @param {string} text @returns {Promise<Account | null>}
  */
-async function byNumber(text) {
-  const number = Number(/^#?(\d+)$/.exec(text)?.[1]);
+async function exactMatch(text) {
+  const number = Number(/^#?(\d+)$/.exec(text)?.[1]
+    ?? (text && (await send("POST", "/account-lookups", { user: text })).account));
   if (!number || !Number.isSafeInteger(number)) return null;
   return get(`/accounts/${number}`).catch((error) => (error.status === 404 ? null : Promise.reject(error)));
 }
@@ -73,7 +76,7 @@ function list(signal, text, filter) {
   const [wanted, passes] = [fold(text), (/** @type {AccountSummary} */ { owed }) => filter === "All" || owed > 0];
   let partial = false;
   return pagedResource(signal, async (after) => {
-    const exact = await byNumber(text);
+    const exact = await exactMatch(text);
     const page = await scan(signal, after, (row) =>
       row.account !== exact?.account && passes(row) && fold(row.name).includes(wanted));
     if (exact && after == null && passes(exact)) page.rows.unshift(exact);
@@ -88,8 +91,8 @@ function list(signal, text, filter) {
 /** @type {ConsoleScreen} */
 export function accountsScreen(root, signal) {
   const create = may("operate") && button("New account", openNewAccount, { class: "button primary" });
-  root.append(heading("Accounts", "Choose an account for its statement, transfers and limits.", create),
-    pendingIdentities(signal), searchCard(signal, "Search by name or number", ["All", "In debt"], list));
+  root.append(heading("Accounts", "Choose an account for its bets, payments, limits and logins.", create),
+    searchCard(signal, "Search by name, number, login or e-mail", ["All", "In debt"], list));
 }
 
 /** @type {ConsoleScreen} */
@@ -110,6 +113,8 @@ export function accountDetailScreen(root, signal, [id]) {
     balances(account),
   ], POLL_MS);
   const cases = may("readCases") && card("Cases", caseList(signal, { account: id }, "No case names this account."));
-  root.append(view.element, identityCard(signal, Number(id)), protection.element, cases || "", loginCards(signal, id),
+  root.append(view.element, identityCard(signal, Number(id)), accountBets(signal, id),
+    card("Payments", paymentQueue(signal, {}, "No payments.", `/accounts/${id}/payments`)),
+    protection.element, cases || "", loginCards(signal, id),
     card("Statement", lines.element, button("Refresh", done)));
 }

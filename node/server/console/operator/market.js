@@ -11,6 +11,7 @@ import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
+import { marketBets } from "./bets.js";
 import { stateBadge } from "./markets.js";
 import { matchCard } from "./match.js";
 import { openNewMarket } from "./new-market.js";
@@ -184,4 +185,5 @@ export function manageMarketScreen(root, signal, [id]) {
   }, POLL_MS);
   root.append(view.element, whole);
   if (may("readSportsbook")) root.append(offerCards(signal, id));
+  if (may("readAccounts") || may("runMarkets")) root.append(marketBets(signal, id));
 }

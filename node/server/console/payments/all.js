@@ -100,6 +100,20 @@ function reconciliationCard(signal) {
   return card("Reconciliation", latest.element, may("pay") && start);
 }
 
+/**
+ * Payments with the buttons that the caller's roles allow.
+ * @param {AbortSignal} signal @param {{ status?: string }} query @param {string} none
+ */
+export function paymentQueue(signal, query, none, path = "/payments") {
+  const list = paymentList(signal, path, query, none, [
+    ["Account", (row) => accountLink(row.account), "nowrap"],
+    ["Provider", (row) => [row.by_staff ? "Staff" : word(row.provider),
+      h("small", "muted anywhere", (!row.by_staff && row.provider_id) || row.id)], "wide"],
+    ["", (row) => reviewButtons(row, () => list.refresh())],
+  ]);
+  return list.element;
+}
+
 /** @type {ConsoleScreen} */
 export function paymentsScreen(root, signal) {
   let current = new AbortController();
@@ -111,13 +125,7 @@ export function paymentsScreen(root, signal) {
     patch(chips, FILTERS.map((name) =>
       chip(name === "open" ? "Unpaid" : word(name), name === filter, () => show(name))));
     const status = filter === "all" ? "" : filter;
-    const list = paymentList(current.signal, "/payments", { status }, "No such payments.", [
-      ["Account", (row) => accountLink(row.account), "nowrap"],
-      ["Provider", (row) => [row.by_staff ? "Staff" : word(row.provider),
-        h("small", "muted anywhere", (!row.by_staff && row.provider_id) || row.id)], "wide"],
-      ["", (row) => reviewButtons(row, () => list.refresh())],
-    ]);
-    results.replaceChildren(list.element);
+    results.replaceChildren(paymentQueue(current.signal, { status }, "No such payments."));
   }
   signal.addEventListener("abort", () => current.abort());
   show(FILTERS[0]);

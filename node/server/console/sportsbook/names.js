@@ -37,7 +37,7 @@ export function marketOf(id) {
 export const runnerName = ({ market, runner }) =>
   marketOf(market)?.runners.find((known) => known.runner === runner)?.name ?? `Runner ${runner}`;
 
-/** @param {NewLeg} leg */
+/** @param {{ market: number, runner: number }} leg */
 export function legName(leg) {
   const market = marketOf(leg.market);
   const where = market ? [market.event_name, market.name].filter(Boolean).join(" · ") : `Market ${leg.market}`;

@@ -28,38 +28,45 @@ export function sportsbookHeading(current = "", search = null) {
 
 /** @type {ConsoleScreen} */
 export function ticketsScreen(root, signal, [final]) {
+  root.append(sportsbookHeading(`/tickets${final ?? ""}`), ticketList(signal, "me", Boolean(final)));
+}
+
+/** @param {AbortSignal} signal @param {string} account @param {boolean} final */
+export function ticketList(signal, account, final) {
+  const path = `/accounts/${account}/tickets`;
   const none = final ? "No ticket is final yet. A ticket moves here when its results can no longer be corrected."
-    : "You have no open or recently settled tickets.";
+    : "There are no open or recently settled tickets.";
   const list = pagedResource(signal, async (before) => {
-    const { tickets, next } = await get("/accounts/me/tickets", { final: Boolean(final), before, limit: PAGE_TICKETS });
+    const { tickets, next } = await get(path, { final, before, limit: PAGE_TICKETS });
     return { rows: tickets, next };
-  }, (rows) => (rows.length ? h("div", "columns top", rows.map(ticketCard)) : h("div", "card", empty(none))));
-  root.append(sportsbookHeading(`/tickets${final ?? ""}`), list.element);
+  }, (rows) => (rows.length ? h("div", "columns top", rows.map((ticket) => ticketCard(path, ticket)))
+    : h("div", "card", empty(none))));
   on(signal, ["connected", "post"], list.refresh);
   every(signal, POLL_MS, list.refresh);
   watch(signal, list.redraw);
+  return list.element;
 }
 
 /**
  * Saves the proofs of its acceptance and of its latest settlement, for `stakehold verify receipt`.
- * @param {Ticket} ticket
+ * @param {string} list @param {Ticket} ticket
  */
-async function saveReceipt({ ticket, settled }) {
-  const path = `/accounts/me/tickets/${ticket}/receipt`;
+async function saveReceipt(list, { ticket, settled }) {
+  const path = `${list}/${ticket}/receipt`;
   const pages = await Promise.all([get(path), settled && get(path, { at: settled })]);
   // The third line of a proof has its index.
   const proofs = new Map(pages.flatMap((page) => page?.proofs ?? []).map((proof) => [proof.split("\n")[2], proof]));
   download(`ticket-${ticket}.json`, JSON.stringify({ proofs: [...proofs.values()], next: null }));
 }
 
-/** @param {Ticket} ticket */
-function ticketCard(ticket) {
+/** @param {string} list Its path. @param {Ticket} ticket */
+function ticketCard(list, ticket) {
   const { status, paid } = ticket;
   return h("section", { class: "card ticket", "data-key": ticket.ticket },
     h("header", "", h("h2", "", systemName(ticket)),
       h("div", "row", h("small", "muted", `Ticket ${ticket.ticket} · ${dateTime(ticket.placed)}`),
         badge(word(status), status === "OPEN" ? "warn" : ""),
-        button("Receipt", () => saveReceipt(ticket).catch(toastError)))),
+        button("Receipt", () => saveReceipt(list, ticket).catch(toastError)))),
     h("ol", "legs", ticket.legs.map(legRow)),
     h("p", "row spread total",
       h("span", "", "Stake ", h("b", "", money(ticket.stake)),

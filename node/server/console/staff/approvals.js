@@ -81,6 +81,19 @@ function approvalCard(label, none, rows, staff, done) {
   })));
 }
 
+/** @param {AbortSignal} signal */
+export function pendingApprovals(signal) {
+  function done() {
+    view.refresh();
+  }
+  const load = () => Promise.all([get("/approvals", { limit: LIST_MAX }), readStaff()]);
+  const view = resource(signal, load, ([{ approvals, complete }, staff]) => [
+    h("div", "", gapWarning(complete)),
+    approvalCard("Approvals", "Nothing waits for approval.", approvals, staff, done),
+  ], POLL_MS);
+  return view.element;
+}
+
 /** @type {ConsoleScreen} */
 export function approvalsScreen(root, signal, [id]) {
   function done() {

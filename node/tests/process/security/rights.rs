@@ -65,7 +65,7 @@ const ALLOWED: &[(&str, &str)] = &[
          remove_runner set_delay_rules add_calendar_entry remove_calendar_entry put_match score open_event suspend_event
          event_in_play postpone_event void_event",
     ),
-    ("operator payments support risk auditor", "accounts payments pending_identities"),
+    ("operator payments support risk auditor", "accounts payments pending_identities find_account"),
     ("operator payments risk auditor", "audit payment_reconciliation"),
     ("operator payments", "claim_withdrawal release_withdrawal mark_withdrawal_paid"),
     ("operator payments", "deposit set_discount approve_withdrawal reject_withdrawal reconcile_payments"),
@@ -161,6 +161,7 @@ fn body(route: &str) -> Value {
         "add_staff" => json!({"user": "admin", "roles": []}),
         "add_service_key" => json!({"name": "feed", "roles": []}),
         "feed_heartbeat" => json!({"timeout_ms": 0}),
+        "find_account" => json!({"user": "user-7"}),
         "set_identity" => json!({"identity": "VERIFIED"}),
         "set_roles" => json!({"roles": []}),
         "set_policy" => json!({"four_eyes": true, "payment_threshold": 0, "market_threshold": 0}),

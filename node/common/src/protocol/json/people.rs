@@ -85,6 +85,18 @@ pub struct PendingIdentity {
     pub since: u64,
 }
 
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FindAccount {
+    /// A login's name or a registered e-mail address, also an earlier one.
+    pub user: String,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct FoundAccount {
+    pub account: Option<u64>,
+}
+
 /// What the exchange keeps about a person, besides the bets and postings of their activity.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct PersonalData {

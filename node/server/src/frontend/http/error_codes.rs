@@ -250,6 +250,7 @@ const ROWS: &[Row] = &[
     ("identity", &[ACCOUNT], &[]),
     ("ask_for_check", &[OWN_LOGIN], &[]),
     ("set_identity", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("find_account", &[], &[]),
     ("pending_identities", &[], &[]),
     ("personal_data", &[ACCOUNT], &[]),
     ("activity", &[ACCOUNT], &[]),

@@ -227,7 +227,7 @@ fn tag(path: &str) -> &'static str {
     let by_name = ["orders", "markets", "accounts", "catalogue", "staff"].into_iter().find(|tag| path.contains(tag));
     by_name.unwrap_or(match path.split('/').nth(2) {
         Some("login" | "logout" | "me" | "registrations" | "site") => "login",
-        Some("identities") => "accounts",
+        Some("identities" | "account-lookups") => "accounts",
         Some("policy" | "approvals" | "acts" | "service-keys" | "feed-heartbeat") => "staff",
         Some("matches") => "markets",
         Some("log") => "log",

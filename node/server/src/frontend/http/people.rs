@@ -12,7 +12,9 @@ use crate::{
         json::{
             Empty, all,
             logins::{Login, LoginSessions},
-            people::{PendingIdentities, PendingIdentity, Person, PersonalData, SetIdentity},
+            people::{
+                FindAccount, FoundAccount, PendingIdentities, PendingIdentity, Person, PersonalData, SetIdentity,
+            },
         },
         problem::Problem,
     },
@@ -48,6 +50,10 @@ pub(super) async fn serve(
             let (pending, complete) = context.pending_identities().await?;
             let accounts = pending.into_iter().map(|(since, account)| PendingIdentity { account: account.0, since });
             Reply::json(200, &PendingIdentities { accounts: accounts.collect(), complete })
+        }
+        PersonRoute::Find => {
+            let account = context.account_of(&input.json::<FindAccount>()?.user).await?;
+            Reply::json(200, &FoundAccount { account: account.map(|account| account.0) })
         }
         PersonRoute::Export => Reply::json(200, &export(context, input.account()?, api.clock.now_ms()).await?),
         PersonRoute::Activity => Reply::json(200, &activity::page(context, input).await?),

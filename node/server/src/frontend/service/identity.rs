@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::ApiError,
     domain::{
         admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest},
-        login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest},
+        login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, UserName},
         person::{Details, Identity, Person, PersonAction},
         types::{AccountId, Refusal},
     },
@@ -107,6 +107,13 @@ impl RequestContext<'_> {
         self.admit_change().await?;
         self.api.change_login(holder, self.own_asker(), LoginAction::Person(PersonAction::AskForCheck)).await?;
         Ok(self.api.follow_check(account, true).await?)
+    }
+
+    /// The account whose login has or had this name.
+    pub async fn account_of(&self, user: &str) -> Result<Option<AccountId>, CallError> {
+        self.require_role(ACCOUNT_READERS)?;
+        let Ok(user) = UserName::new(user) else { return Ok(None) };
+        Ok(if let Some(Holder::Account(account)) = self.api.owner_of(user.key()).await? { Some(account) } else { None })
     }
 
     /// The longest waiting first.

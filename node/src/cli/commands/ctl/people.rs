@@ -15,7 +15,10 @@ use crate::{
     client::ClientError,
     protocol::json::{
         Empty,
-        people::{AccountActivity, ActivityBet, ActivityLine, PendingIdentities, Person, SetIdentity},
+        people::{
+            AccountActivity, ActivityBet, ActivityLine, FindAccount, FoundAccount, PendingIdentities, Person,
+            SetIdentity,
+        },
     },
     tools::report::quoted,
 };
@@ -35,6 +38,11 @@ pub enum PeopleCommand {
         /// What needs a verified identity from now on, with commas: deposits, bets, withdrawals. Empty for nothing.
         #[arg(long, requires = "set", value_name = "LIST", value_parser = gates)]
         required_for: Option<std::vec::Vec<Gate>>,
+    },
+    /// Print the number of the account with this login name or e-mail address.
+    Find {
+        /// The name or address.
+        user: String,
     },
     /// List the accounts whose identity waits for a decision.
     Pending,
@@ -92,6 +100,13 @@ pub async fn run(session: &Session<'_>, command: PeopleCommand) -> Result<Output
             }
             let person: Person = session.client.get(&path).await?;
             Ok(Output::with_body(facts(&person), &person))
+        }
+        PeopleCommand::Find { user } => {
+            let found: FoundAccount =
+                session.client.json(Method::POST, "/v1/account-lookups", Some(FindAccount { user })).await?;
+            let account =
+                found.account.ok_or_else(|| ClientError::Setup("No account has this login name or address.".into()))?;
+            Ok(Output::with_body(account.to_string(), &found))
         }
         PeopleCommand::Pending => {
             let pending: PendingIdentities = session.client.get("/v1/identities").await?;

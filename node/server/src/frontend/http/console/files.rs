@@ -8,6 +8,7 @@ macro_rules! embed {
 
 /// Each file's path below `/console/`, and its content.
 pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
+    "cases/bets.js",
     "cases/case.js",
     "cases/queue.js",
     "core/api.js",
@@ -37,6 +38,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/account-forms.js",
     "operator/accounts.js",
     "operator/backup.js",
+    "operator/bets.js",
     "operator/encryption.js",
     "operator/failover.js",
     "operator/forecast.js",
@@ -90,6 +92,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "staff/approvals.js",
     "staff/deeds.js",
     "staff/forms.js",
+    "staff/inbox.js",
     "staff/list.js",
     "staff/person.js",
     "staff/policy.js",

@@ -351,6 +351,7 @@ pub static ROUTES: &[Route] = &[
     site::ASK_FOR_CHECK,
     site::SET_IDENTITY,
     site::PENDING,
+    site::FIND,
     site::EXPORT,
     site::ACTIVITY,
     admin::STAFF,

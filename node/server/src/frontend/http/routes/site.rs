@@ -5,7 +5,7 @@ use hyper::Method;
 use super::{Act, CURSOR, Route, Special, route};
 use crate::protocol::json::{
     Empty,
-    people::{AccountActivity, PendingIdentities, Person, PersonalData, SetIdentity},
+    people::{AccountActivity, FindAccount, FoundAccount, PendingIdentities, Person, PersonalData, SetIdentity},
     site::{AskForRecovery, ConfirmRegistration, Letters, PublicMarkets, Register, Registered, Site},
 };
 
@@ -28,6 +28,7 @@ pub enum PersonRoute {
     Pending,
     Export,
     Activity,
+    Find,
 }
 
 const fn public(method: Method, path: &'static str, name: &'static str, summary: &'static str, to: SiteRoute) -> Route {
@@ -141,6 +142,17 @@ pub(super) const PENDING: Route =
     person(Method::GET, "/v1/identities", "pending_identities", "List the pending identities", PersonRoute::Pending)
         .operator()
         .answer::<PendingIdentities>();
+
+pub(super) const FIND: Route = person(
+    Method::POST,
+    "/v1/account-lookups",
+    "find_account",
+    "Find an account by its login's name or e-mail address. The name is in the body, which proxies do not log",
+    PersonRoute::Find,
+)
+.operator()
+.body::<FindAccount>()
+.answer::<FoundAccount>();
 
 pub(super) const EXPORT: Route = person(
     Method::GET,

@@ -151,6 +151,7 @@ pub(super) fn body(name: &str) -> Value {
             "country": "GB", "terms_version": "1", "deposit_limit": {"period": "DAY", "amount": 100},
         }),
         "confirm_registration" => json!({"link": "unknown", "password": "long enough"}),
+        "find_account" => json!({"user": "bot"}),
         "ask_for_recovery" => json!({"email": "a@example.org"}),
         "set_roles" => json!({"roles": ["risk"]}),
         "set_policy" => json!({"four_eyes": false, "payment_threshold": 1, "market_threshold": 2}),

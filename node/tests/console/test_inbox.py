@@ -1,0 +1,52 @@
+"""The inbox, and the bets of a customer, of a market and of a case."""
+
+import json
+import subprocess
+import time
+
+from playwright.sync_api import expect
+
+from exchange import program
+from screens import button, go, rows, tabs
+
+
+def test_staff_go_from_the_inbox_to_a_cases_bets_its_customer_and_its_market(cluster, visit, inspect):
+    (account, user), layer = cluster.new_login(), cluster.new_account()
+    began = int(time.time() * 1000) - 4 * 3_600_000
+    market = cluster.new_market(event_name="Ash v Elm", market_time=began)
+    for price in (300, 250):
+        cluster.bet(layer, market, "LAY", price, 1_000)
+        cluster.bet(account, market, "BACK", price, 1_000)
+    cluster.log_in(user).post("/accounts/me/withdraw", amount=4_321)
+    words = ["ctl", "--url", cluster.urls[1], "--json", "events", "--cursor", "start", "--types", "fill", "--limit", 4]
+    output = program(*words, token=cluster.token, stdout=subprocess.PIPE).communicate(timeout=60)[0]
+    fills = [json.loads(line) for line in output.splitlines()]
+    leaves = [{key: fill[key] for key in ("cell", "sequence")} for fill in fills if fill["data"]["account"] == account.id]
+    cluster.new_case(account, rule="late_betting", leaves=leaves)
+
+    page = visit(cluster, "/", cluster.new_staff("analyst", "risk"))
+    expect(rows(page, "Payments")).to_contain_text(["43.21"])
+    expect(rows(page, "Overdue markets")).to_contain_text(["Ash v Elm"])
+    inspect(page, "inbox")
+    page.get_by_role("link", name="Late betting").click()
+    expect(rows(page, "Cited bets")).to_contain_text(["Back 10.00 at 3.00", "Back 10.00 at 2.50"])
+    expect(page.locator(".legend")).to_contain_text("Cited backs")
+    inspect(page, "case-bets")
+    rows(page, "Cited bets").get_by_role("link", name="Ash v Elm").first.click()
+    expect(rows(page, "Bets")).to_contain_text([f"Account {who.id}" for who in (layer, account, layer, account)])
+
+    go(page, "/operator/accounts")
+    page.get_by_label("Search by").fill(f" {user.upper()} ")
+    expect(rows(page, "Accounts")).to_have_count(1)
+    rows(page, "Accounts").get_by_role("link").click()
+    expect(rows(page, "Bets")).to_contain_text(["10.00 at 3.00", "10.00 at 2.50"])
+    expect(rows(page, "Payments")).to_contain_text(["43.21"])
+    button(page, "Settled orders").click()
+    expect(page.get_by_text("No bets.")).to_be_visible()
+    cluster.post(f"/markets/{market}/settle", winners=[1])
+    button(page, "Settled orders").click()
+    expect(rows(page, "Bets")).to_have_count(2)
+
+    tabs(page).filter(has_text="Cluster").click()
+    page.set_viewport_size({"width": 1440, "height": 900})
+    expect(tabs(page)).to_have_text(["Overview", "Nodes", "Members", "Forecast", "Business", "API"])
