@@ -34,6 +34,12 @@ pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: 
         ("payments.generic_secrets_file", &mut config.payments.generic.secrets_file),
     ];
     let given = optional.into_iter().filter_map(|(key, path)| Some((key, path.as_mut()?)));
+    let public = [
+        ("site.logo_file", &mut config.public.site.logo_file),
+        ("mail.password_file", &mut config.public.mail.password_file),
+        ("identity.provider_secrets_file", &mut config.public.identity.provider_secrets_file),
+    ];
+    let given = given.chain(public.into_iter().filter(|(_, path)| !path.as_os_str().is_empty()));
     for (key, path) in required.into_iter().chain(given) {
         let Some(Override { value, origin, .. }) = overrides.iter().rfind(|given| given.key == key) else { continue };
         if Path::new(value).is_absolute() {

@@ -1,11 +1,12 @@
 """Tickets, offers and the house's terms, as the customer and staff use them."""
 
+import subprocess
 import time
 
 import pytest
 from playwright.sync_api import expect
 
-from exchange import money, wait_for
+from exchange import money, program, wait_for
 from screens import act, button, expect_toast, fact, go, pick, rows, submit, tile
 
 LIMITS = {"singles_limit": 1_000_000, "multiples_limit": 1_000_000}
@@ -188,3 +189,18 @@ def test_staff_offer_standard_terms_learn_of_a_short_book_and_give_a_finishing_o
     expect(staff.get_by_text("In order: B, A.")).to_be_visible()
     submit(staff, "Confirm")
     wait_for(lambda: tickets(house, account)[0]["paid"] == 3000)
+
+
+def test_a_tickets_receipt_proves_its_acceptance_and_its_return(house, visit, tmp_path):
+    account, market = house.new_account(), offered(house, 250)
+    legs = [{"market": market, "runner": 1, "price": 250}]
+    house.post("/tickets", account=account.id, legs=legs, unit=1_000)
+    house.post(f"/markets/{market}/settle", winners=[1])
+    page = visit(house, "/sportsbook/tickets", account)
+    expect(page.locator(".ticket")).to_contain_text("Returned 25.00")
+    with page.expect_download() as saved:
+        button(page, "Receipt").click()
+    words = ["verify", "receipt", saved.value.path(), "--key", house.get("/log")["cells"][0]["key"]]
+    output = program(*words, stdout=subprocess.PIPE, text=True).communicate()[0]
+    assert "stake 10.00, paid 0.00" in output
+    assert "stake 10.00, paid 25.00" in output

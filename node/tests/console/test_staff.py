@@ -34,7 +34,7 @@ def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, vi
     sign_in(page, "newcomer", PASSWORD)
     page.get_by_label(re.compile("^Code")).fill(app.at(time.time() + 30))
     button(page, "Verify").click()
-    expect(page.get_by_role("heading", level=1)).to_have_text("Overview")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Inbox")
 
 
 def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
@@ -47,7 +47,8 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
         "/operator/members": [],
         "/operator/forecast": ["1 hour", "6 hours", "1 day", "1 week", "New entry"],
         f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"]
-        + ["Delay rules", "Offer"],
+        + ["Delay rules", "Offer", "Refresh"],
+        "/operator/inbox": [],
         "/operator/sportsbook": [],
         "/operator/approvals": [],
         "/operator/staff": [],
