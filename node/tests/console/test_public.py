@@ -277,15 +277,6 @@ def test_public_markets_have_etags_and_a_limit_per_address(site):
         assert {http.get(url).status_code for _ in range(200)} == {200, 429}
 
 
-@pytest.mark.slow
-def test_the_neighbour_registers_and_reads_public_markets(site):
-    words = ["bench", "--mode", "neighbour", "--target", site.urls[2], "--bets", 100, "--rate", 50, "--warm-up", 0]
-    process = program(*words, "--duration", "200ms", "--json", token=site.token, stdout=subprocess.PIPE)
-    statuses = {harm["operation"]: harm["statuses"] for harm in json.loads(process.communicate()[0])["operations"]}
-    assert "202" in statuses["register"]
-    assert all("200" in statuses[name] for name in ("public_markets", "activity", "personal_data", "ticket_receipt"))
-
-
 def test_dev_shows_its_mail(dev, new_page):
     body = {"email": "a@example.org", "password": PASSWORD, "name": "A B", "date_of_birth": "1990-01-01"}
     dev.post("/registrations", country="GB", terms_version="demo", **body)

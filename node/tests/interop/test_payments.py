@@ -224,7 +224,8 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
         stripe.Refund.create(payment_intent=paid.intent, amount=200)
         node.post("/v1/payments/reconciliation")
         assert paid.available() == 3300
-        assert [case["rule"] for case in node.get("/v1/cases", account=paid.payment["account"])["cases"]] == ["chargeback"]
+        cases = node.get(f"/v1/cases?account={paid.payment['account']}")["cases"]
+        assert [case["rule"] for case in cases] == ["chargeback"]
 
         node.post(f"{unpaid.account}/time-out", hours=24)
 

@@ -240,6 +240,9 @@ async fn the_neighbour_sends_every_customer_operation_in_a_valid_form() {
     for served in ["statement", "starting_prices", "events", "cleared_orders", "cancel_order", "replace", "ticket"] {
         assert!(statuses(served)["200"].is_u64(), "{served}: {}", statuses(served));
     }
+    for (served, status) in [("public_markets", "200"), ("activity", "200"), ("register", "202")] {
+        assert!(statuses(served)[status].is_u64(), "{served}: {}", statuses(served));
+    }
     assert!(
         operations.iter().all(|harm| harm["operation"] != "settle" && harm["statuses"]["500"].is_null()),
         "{report}"

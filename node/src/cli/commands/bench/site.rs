@@ -17,6 +17,17 @@ use crate::{
     },
 };
 
+/// No server can listen on port 0, so the mail goes nowhere.
+const PUBLIC_SITE: &[(&str, &str)] = &[
+    ("SITE_URL", "https://example.invalid"),
+    ("SITE_TERMS_URL", "https://example.invalid"),
+    ("SITE_PUBLIC_MARKETS", "true"),
+    ("REGISTRATION_COUNTRIES", "GB"),
+    ("REGISTRATION_TERMS_VERSION", "1"),
+    ("MAIL_URL", "smtp://127.0.0.1:0"),
+    ("MAIL_FROM", "bench@example.invalid"),
+];
+
 pub(super) struct Site {
     pub target: Target,
     pub measured: BenchTarget,
@@ -28,13 +39,14 @@ pub(super) struct Site {
 
 impl Site {
     pub async fn embedded(command: &BenchCommand) -> Result<Self, String> {
-        let setting = match command.args.mode {
-            ModeArg::Api => Some(("LISTEN_EXCHANGE_API", SPARE_ADDRESS)),
-            ModeArg::Mix => Some(TLS),
-            _ => None,
+        let settings: &[_] = match command.args.mode {
+            ModeArg::Api => &[("LISTEN_EXCHANGE_API", SPARE_ADDRESS)],
+            ModeArg::Mix => &[TLS],
+            ModeArg::Neighbour => PUBLIC_SITE,
+            _ => &[],
         };
         let BenchCommand { args, options } = command;
-        let cluster = embedded_with(options.nodes.unwrap_or(3), args.cells, options.groups, setting.as_slice()).await?;
+        let cluster = embedded_with(options.nodes.unwrap_or(3), args.cells, options.groups, settings).await?;
         let (target, api_nodes) = (cluster.target(), cluster.nodes().iter().map(Node::spare).collect());
         let processes = Some(Rc::new(RefCell::new(cluster)));
         let measured = bench_target(&target, command.protocol(), processes.clone())?;

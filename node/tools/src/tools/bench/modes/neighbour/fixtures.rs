@@ -45,8 +45,6 @@ pub(super) struct Fixtures {
     pub event: u64,
     pub order: u64,
     pub ticket: u64,
-    /// The rules for registration, or null.
-    pub registration: Value,
 }
 
 /// An order far above the prices at which the workload lays, so that it rests.
@@ -103,22 +101,7 @@ impl Fixtures {
         let token = retry(|| operator.issue_token(account)).await?;
         let followed = workload.markets.iter().take(FOLLOWED_MAX).map(|market| market.0).collect();
         let event = number(&operator.get::<Value>(&format!("/v1/markets/{large}")).await?["event"])?;
-        let mut site = operator.get::<Value>("/v1/site").await.unwrap_or_default();
-        let registration = site["registration"].take();
-        Ok(Self {
-            registration,
-            account,
-            token,
-            large,
-            deep,
-            auction,
-            settled,
-            offered,
-            followed,
-            event,
-            order: first,
-            ticket,
-        })
+        Ok(Self { account, token, large, deep, auction, settled, offered, followed, event, order: first, ticket })
     }
 }
 

@@ -151,8 +151,7 @@ fn body(route: &Route, market: u64, fixtures: &Fixtures) -> Result<Body, ClientE
         "confirm_enrolment" => json!({ "code": "000000" }),
         "register" => json!({
             "email": "neighbour@example.invalid", "password": password, "name": "N".repeat(100),
-            "date_of_birth": "1990-12-31", "country": fixtures.registration["countries"][0].as_str().unwrap_or("GB"),
-            "terms_version": fixtures.registration["terms_version"].as_str().unwrap_or("1"),
+            "date_of_birth": "1990-12-31", "country": "GB", "terms_version": "1",
         }),
         "confirm_registration" => json!({ "link": "A".repeat(50_000), "password": password }),
         "ask_for_recovery" => json!({ "email": "neighbour@example.invalid" }),
