@@ -50,7 +50,7 @@ ONLY_FOR_OTHERS = {
     "set_roles",
 }
 # These check a credential of their own, so they may answer 401.
-PUBLIC = {"log_in", "present_factor", "redeem_reset_code", "prepare_founding", "commit_founding"}
+PUBLIC = {"log_in", "present_factor", "redeem_reset_code", "prepare_founding", "commit_founding", "identity_webhook"}
 
 
 @pytest.fixture(scope="module")
