@@ -69,6 +69,14 @@ tests:
       - {expr: &mail_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="MailIsStuck"})', eval_time: 15m, exp_samples: []}
       - {expr: *mail_alerts, eval_time: 22m, exp_samples: [{labels: '{alertname="MailIsStuck"}', value: 1}]}
       - {expr: *mail_alerts, eval_time: 30m, exp_samples: []}
+  - name: a debt holds gains for 90 minutes
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_correction_debts{instance="n1",cell="c0"}', values: 1x90 0x30}
+    promql_expr_test:
+      - {expr: &debt_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="GainsAreHeld"})', eval_time: 50m, exp_samples: []}
+      - {expr: *debt_alerts, eval_time: 70m, exp_samples: [{labels: '{alertname="GainsAreHeld"}', value: 1}]}
+      - {expr: *debt_alerts, eval_time: 100m, exp_samples: []}
   - name: a feed goes silent once, and a node restarts later
     interval: 1m
     input_series:

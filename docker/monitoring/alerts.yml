@@ -94,6 +94,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The mail server takes no mail from {{ $labels.instance }}, so nobody can register there."
+      - alert: GainsAreHeld
+        expr: sum(max by (cell) (stakehold_correction_debts)) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Customers wait for their gains from a correction until a debt is paid or written off."
       - alert: CasesWait
         expr: sum(max by (cell) (stakehold_cases_open)) > 0
         for: 24h

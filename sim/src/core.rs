@@ -8,6 +8,7 @@
 mod approvals;
 mod catalogue;
 mod clients;
+mod corrections;
 mod delays;
 mod feeds;
 mod lines;
@@ -165,7 +166,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         episode.add(paying.run(seed, steps / 2)?);
     }
     let episode = sportsbook::episode(seed, steps, watch, delays::episode(seed, steps, watch, episode)?)?;
-    lines::episode(seed, steps, watch, episode)
+    corrections::episode(seed, steps, watch, lines::episode(seed, steps, watch, episode)?)
 }
 
 #[derive(Debug)]
@@ -181,6 +182,7 @@ struct Run {
     has_tickets: bool,
     has_lines: bool,
     has_matches: bool,
+    has_corrections: bool,
     /// New markets have a firm delay, and soon turn in-play.
     has_delays: bool,
     has_payments: bool,
@@ -265,6 +267,7 @@ impl Run {
             has_tickets: false,
             has_lines: false,
             has_matches: false,
+            has_corrections: false,
             has_delays: false,
             has_payments: false,
             outside: payments::Outside::default(),
@@ -324,6 +327,9 @@ impl Run {
         }
         if self.has_matches {
             self.run_matches();
+        }
+        if self.has_corrections {
+            self.make_corrections();
         }
         if self.has_payments {
             self.make_payments();

@@ -109,6 +109,8 @@ pub struct Oracles {
     ledgers: Ledgers,
     journals: BTreeMap<CellId, journal::Reader>,
     exchange: Option<Exchange>,
+    /// Whether I2, I5 and I6 run. Their model of the bets knows no corrections.
+    models_bets: bool,
     tickets: tickets::Census,
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
@@ -128,6 +130,7 @@ impl Oracles {
             ledgers: Ledgers::new(cells),
             journals: BTreeMap::new(),
             exchange: Some(Exchange::new(cells)),
+            models_bets: true,
             tickets: tickets::Census::default(),
             until_deep: BTreeMap::new(),
             delayed: BTreeMap::new(),
@@ -141,6 +144,11 @@ impl Oracles {
         Self { exchange: None, ..Self::new(cells) }
     }
 
+    /// The reference exchange alone then checks the bets and their margins.
+    pub(crate) fn allow_corrections(&mut self) {
+        self.models_bets = false;
+    }
+
     /// Call it right after `books` applied the entry.
     ///
     /// # Errors
@@ -152,10 +160,12 @@ impl Oracles {
         self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;
-        self.times.entry(books, &facts)?;
-        self.pitches.entry(books, &facts)?;
-        i2_cover::entry(books, &facts, &self.pitches)?;
-        self.purses.entry(books, &facts, &self.pitches)?;
+        if self.models_bets {
+            self.times.entry(books, &facts)?;
+            self.pitches.entry(books, &facts)?;
+            i2_cover::entry(books, &facts, &self.pitches)?;
+            self.purses.entry(books, &facts, &self.pitches)?;
+        }
         self.ledgers.entry(books, &facts)?;
         if let Some(exchange) = &mut self.exchange {
             exchange.entry(books, &facts)?;
@@ -178,8 +188,10 @@ impl Oracles {
         self.streams.cell(books, cell)?;
         self.money.cell(books, cell)?;
         self.ledgers.cell(books, cell)?;
-        self.pitches.cell(books, cell)?;
-        i2_cover::cell(books, cell, &self.pitches)?;
+        if self.models_bets {
+            self.pitches.cell(books, cell)?;
+            i2_cover::cell(books, cell, &self.pitches)?;
+        }
         self.exchange.as_ref().map_or(Ok(()), |exchange| exchange.cell(books, cell))?;
         self.journals.entry(cell).or_default().cell(books.cell(cell))
     }

@@ -1,7 +1,7 @@
 //! Searches for ways in which customers can take the house's money.
 //!
 //! A seed gives a situation: one event on a real cell, run by an honest operator (`house`). A `league` of accounts makes
-//! customers' moves. A list of moves is a *robbery* if it loses nothing in any of the event's `futures` and gains in one.
+//! customers' moves, and provokes corrections. A list of moves is a *robbery* if it loses nothing in any of the event's `futures` and gains in one.
 //! The league trades only with itself and the house, and walks away from debt, so all that it gains is the house's loss.
 //!
 //! The search knows no scheme. It draws moves at random, varies those that gain or move the house's prices, and lets a

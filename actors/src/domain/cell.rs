@@ -4,7 +4,7 @@
 //! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`, `lost_payments`.
 //! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
-//! - Administration: `acts`, `approvals`, `admin`, `cases`.
+//! - Administration: `acts`, `approvals`, `admin`, `cases`, `corrections`, `debts`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
@@ -28,6 +28,8 @@ mod cases;
 mod cash_out;
 mod catalogue;
 mod cleared;
+mod corrections;
+mod debts;
 mod dedup;
 mod delay;
 mod filed_reads;
@@ -423,6 +425,7 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::TrimJournal { before } => self.trim_journal(before),
+            Command::Correct(correction) => self.correct(ctx, &correction),
             Command::Step => self.step_early(ctx),
             Command::OpenLog { secret } => self.open_log(secret),
             Command::Raise { format } => {
@@ -503,6 +506,7 @@ impl Cell {
     ) -> R {
         let mut ctx = ApplyContext::new(stamp, out, self.quiet, std::mem::take(&mut self.postings));
         let result = act(self, &mut ctx);
+        self.report_paid_debts(&mut ctx);
         self.finish(ctx);
         self.archive_statements();
         self.assert_books();
@@ -566,6 +570,7 @@ impl Machine for Cell {
                 Message::Barred { account, until } => cell.learn_bar(account, until),
                 Message::Unverified { account, is_stopped } => cell.admin.people.stop(account, is_stopped),
                 Message::Forget { key, account } => cell.forget(key, account),
+                Message::Correction(message) => cell.correction_message(ctx, *message),
                 Message::Sportsbook(message) => cell.book_message(ctx, from, *message),
             }
         });

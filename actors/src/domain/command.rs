@@ -27,6 +27,7 @@ use super::{
     oversight::{
         admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
         cases::{Case, Finding},
+        corrections::{Correction, CorrectionMessage},
         ledger_log::SaltSecret,
         login::{LoginCommand, LoginOutcome},
         protection::ProtectionChange,
@@ -420,6 +421,9 @@ pub enum Command {
         /// The leader's setting for the delay of new markets.
         is_firm: bool,
     },
+    /// Goes to the cell of its market, ticket or debtor. Before format 12, this gives `WRONG_STATE`.
+    #[doc(hidden)]
+    Correct(Box<Correction>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -526,6 +530,8 @@ pub enum Message {
     /// An account's cell to all others, when its identity begins or ceases to keep it from betting.
     #[doc(hidden)]
     Unverified { account: AccountId, is_stopped: bool },
+    #[doc(hidden)]
+    Correction(Box<CorrectionMessage>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -575,6 +581,17 @@ pub enum CollectKind {
     NonRunner,
     /// A resettlement's difference.
     Correction,
+    /// As the two above, while the market holds gains until the wallet reports the amount as paid.
+    #[doc(hidden)]
+    AwaitedMargin,
+    #[doc(hidden)]
+    AwaitedLoss,
+}
+
+impl CollectKind {
+    pub(crate) fn is_margin(self) -> bool {
+        matches!(self, Self::NonRunner | Self::AwaitedMargin)
+    }
 }
 
 /// An event emitted by applying an entry. Every replica emits the same effects, in log order. Nodes build their cells

@@ -151,5 +151,9 @@ pub const SERVICE_KEYS: u16 = 12;
 #[doc(hidden)]
 pub const PEOPLE: u16 = 12;
 
+/// A cell takes [corrections](super::oversight::corrections), and a filed market keeps its matches for them.
+#[doc(hidden)]
+pub const CORRECTIONS: u16 = 12;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 12;

@@ -8,18 +8,21 @@ mod cash_out;
 mod changes;
 mod check;
 mod chunks;
+mod correct;
 mod delay;
 mod details;
 mod extension;
 mod fills;
 mod fixed_odds;
 mod forecast;
+mod holds;
 mod house;
 mod lifecycle;
 mod limits;
 mod listing;
 mod lookups;
 mod margin;
+mod matched;
 mod matching;
 mod notes;
 mod orders;
@@ -29,6 +32,7 @@ mod prefetch;
 mod reconcile;
 mod refs;
 mod removal;
+mod restatements;
 mod rounding;
 mod route;
 mod screens;
@@ -54,7 +58,7 @@ use self::{
     settle::Settlement,
     supplement::Supplement,
 };
-pub(crate) use self::{cash_out::Trial, delay::Delayed};
+pub(crate) use self::{cash_out::Trial, correct::Plan, delay::Delayed};
 pub use self::{
     changes::{Changes, MarketAccount, PlaceError, Posting},
     forecast::Forecast,

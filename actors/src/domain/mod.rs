@@ -11,7 +11,7 @@
 //! | [`listing`] | Events and the catalogue |
 //! | [`matches`] | Scores, and the markets that they settle |
 //! | [`reads`] | Read models |
-//! | [`oversight`] | Logins, people, staff, cases and player protection |
+//! | [`oversight`] | Logins, people, staff, cases, corrections and player protection |
 //! | [`retries`] | Deduplication |
 //! | [`archive`] | Settled markets and statements on disk |
 //! | [`containers`] | Data structures |
@@ -44,4 +44,7 @@ pub mod types;
 
 pub use self::compat::*;
 #[doc(hidden)]
-pub use self::{listing::browse, oversight::person};
+pub use self::{
+    listing::browse,
+    oversight::{corrections, person},
+};

@@ -87,6 +87,11 @@ pub enum Record {
     CashOut(Box<CashOutRecord>),
     /// A ticket when it is accepted, when its stake returns after a refusal, and when a leg's result changes.
     Ticket(Box<Ticket>),
+    /// One side of a match that a correction has voided, as its [`Record::Fill`] had it.
+    Void {
+        fill: Fill,
+        correction: u64,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

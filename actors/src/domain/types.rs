@@ -377,6 +377,9 @@ pub enum Refusal {
     OtherTeams,
     EventTooLarge,
     NotVerified,
+    NothingToCorrect,
+    CorrectionTooLarge,
+    CorrectionUnpaid,
 }
 
 impl Refusal {
@@ -467,6 +470,13 @@ impl Refusal {
             Refusal::NoPendingIncrease => "No increase of a limit is pending; a request lapses after 7 days.",
             Refusal::ExclusionRunning => "A self-exclusion cannot be ended before its term is over.",
             Refusal::NotVerified => "This needs a verified identity; the account shows its state.",
+            Refusal::NothingToCorrect => {
+                "Nothing would change: no such bet, leg, non-runner or debt stands, or its ticket is final."
+            }
+            Refusal::CorrectionTooLarge => "A correction can void at most 20,000 matches; choose a shorter span.",
+            Refusal::CorrectionUnpaid => {
+                "Bets in this market were corrected; this must wait until the debts from that are paid or written off."
+            }
             Refusal::NotExcluded => "The account is not self-excluded; a time-out ends by itself.",
             Refusal::UnknownPayment => "The account has no such payment; list its payments to see which there are.",
             Refusal::NoProvider => "The exchange has no payment provider for this; ask the operator.",

@@ -293,6 +293,9 @@ impl Exchange {
     /// # Errors
     /// See [`ApiError`]. A change with an unknown outcome is not retried.
     pub async fn admin(&self, request: AdminRequest) -> Result<AdminOutcome, ApiError> {
+        if matches!(request, AdminRequest::Correct { .. }) && self.hold().is_some() {
+            return Err(ApiError::Held);
+        }
         leader::direct::request(&self.leaders, &request).await.map_err(Failure::into_api)
     }
 
@@ -692,6 +695,12 @@ impl Exchange {
     #[doc(hidden)]
     pub fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::feed_counts))).collect()
+    }
+
+    /// In each local cell, the corrections so far and the debts that hold gains.
+    #[doc(hidden)]
+    pub fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::correction_counts))).collect()
     }
 
     /// The identities that wait for a decision in each local cell.

@@ -4,6 +4,7 @@ mod admin;
 mod browse;
 mod cases;
 mod cleared;
+mod corrections;
 mod filing;
 mod four_eyes;
 mod markets;

@@ -163,6 +163,12 @@ fn command_encoding_is_stable() {
             },
             "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
             "match": Command::Match { .. } => Command::Match { call: crate::golden::matches::call(), is_firm: true },
+            "correct": Command::Correct(_) => {
+                use stakehold_actors::domain::corrections::{Bets, Correction, Fix};
+                let bets = Bets { orders: vec![ORDER], account: Some(ACCOUNT), span: Some((1, 2)) };
+                let fix = Fix::VoidBets { market: MARKET, bets };
+                Command::Correct(Box::new(Correction { fix, note: "late".into(), reference: reference("fix-1") }))
+            },
             "step": Command::Step => Command::Step,
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>

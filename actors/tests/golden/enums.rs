@@ -43,7 +43,7 @@ fn enum_encoding_is_stable() {
         unit_variants!(lines, Persistence { Lapse Persist MarketOnClose });
         unit_variants!(lines, MarketStatus { Inactive Open Suspended Closed });
         unit_variants!(lines, CreditKind { Release Return Settlement Correction });
-        unit_variants!(lines, CollectKind { NonRunner Correction });
+        unit_variants!(lines, CollectKind { NonRunner Correction AwaitedMargin AwaitedLoss });
         unit_variants!(lines, LineKind { Deposit Withdraw Fund Release Return Settle Correct Collect Reversal Repayment });
         unit_variants!(lines, Refusal {
             UnknownAccount UnknownMarket UnknownOrder MarketNotOpen MarketSuspended MarketClosed MarketChanged
@@ -62,6 +62,7 @@ fn enum_encoding_is_stable() {
             UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
             FillOrKillNotAllowed CashOutPending FinishingOrderRequired
             MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
+            NothingToCorrect CorrectionTooLarge CorrectionUnpaid
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

@@ -66,6 +66,9 @@ fn message_encoding_is_stable() {
                 account: ACCOUNT,
             },
             "unverified": Message::Unverified { .. } => Message::Unverified { account: ACCOUNT, is_stopped: true },
+            "correction": Message::Correction(_) => Message::Correction(Box::new(
+                stakehold_actors::domain::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
+            )),
         });
     });
 }

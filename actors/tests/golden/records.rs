@@ -18,6 +18,21 @@ use crate::golden::{
     samples,
 };
 
+fn fill() -> Fill {
+    Fill {
+        account: ACCOUNT,
+        market: MARKET,
+        runner: RUNNER,
+        position: 2,
+        order: ORDER,
+        side: Side::Lay,
+        price: 350,
+        size: Minor(900),
+        taker: true,
+        kind: FillKind::Cross,
+    }
+}
+
 #[test]
 fn record_encoding_is_stable() {
     let checkpoint = Checkpoint { postings: 600, hash: [7; 32] };
@@ -34,18 +49,8 @@ fn record_encoding_is_stable() {
                 lapse_reason: Some(LapseReason::RunnerRemoved),
                 sp: Some(samples::SP),
             },
-            "fill": Record::Fill(_) => Record::Fill(Fill {
-                account: ACCOUNT,
-                market: MARKET,
-                runner: RUNNER,
-                position: 2,
-                order: ORDER,
-                side: Side::Lay,
-                price: 350,
-                size: Minor(900),
-                taker: true,
-                kind: FillKind::Cross,
-            }),
+            "fill": Record::Fill(_) => Record::Fill(fill()),
+            "void": Record::Void { .. } => Record::Void { fill: fill(), correction: 9 },
             "market": Record::Market(_) => Record::Market(samples::state()),
             "account": Record::Account { .. } =>
                 Record::Account { account: ACCOUNT, cap: Some(Minor(9_000)), discount_bp: 2_500 },

@@ -1,6 +1,7 @@
 //! Tickets on pure cells, with messages that the test delays: lost cells, late answers, large markets and the archive.
 
 mod cells;
+mod corrections;
 mod races;
 mod safeguards;
 

@@ -134,6 +134,7 @@ interface Order {
   matched: number;
   average_price?: number | null;
   remaining: number;
+  voided: number;
   placed: number;
   sp?: SpTerms;
   self_cancelled?: number[];

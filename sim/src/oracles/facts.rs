@@ -207,6 +207,7 @@ impl<'a> Facts<'a> {
             Command::Cancel { account, market, .. }
             | Command::CancelAll { account, market }
             | Command::SetPersistence { account, market, .. } => self.stake(*market, *account),
+            Command::Correct(correction) => self.markets.extend(correction.fix.market()),
             Command::Amend(call) => self.stake(call.market, call.account),
             Command::Open { market }
             | Command::Reconcile { market }
@@ -253,6 +254,7 @@ impl<'a> Facts<'a> {
             | Message::Barred { .. }
             | Message::Forget { .. }
             | Message::Unverified { .. }
+            | Message::Correction(_)
             | Message::Sportsbook(_) => {}
         }
     }

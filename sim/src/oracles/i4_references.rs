@@ -60,6 +60,7 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
         | Command::UpdateMarket { reference, .. }
         | Command::Settle { reference, .. }
         | Command::Resettle { reference, .. } => Some((None, reference)),
+        Command::Correct(correction) => Some((None, &correction.reference)),
         _ => None,
     }
 }
@@ -388,6 +389,7 @@ fn name(refusal: Refusal) -> &'static str {
         UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
+        NothingToCorrect CorrectionTooLarge CorrectionUnpaid
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

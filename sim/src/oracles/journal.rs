@@ -90,6 +90,7 @@ impl Reader {
             | Record::Login { .. }
             | Record::Limit { .. }
             | Record::Case(_)
+            | Record::Void { .. }
             | Record::Payment { .. } => {}
         }
     }

@@ -11,6 +11,7 @@ mod batch;
 mod cash_out;
 mod catalogue;
 mod cell;
+mod corrections;
 mod cross;
 mod delay;
 mod filing;
@@ -35,6 +36,7 @@ use stakehold_actors::{
     domain::{
         cell::views::Needed,
         command::{Command, Effect, Funded, Instruction, Message, OrderKey},
+        corrections::CorrectionMessage,
         sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId},
     },
@@ -95,6 +97,7 @@ impl Exchange {
             if let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) {
                 let must = naive.command(command, is_congested(command, books, facts));
                 ensure!(must == *verdict, "Reference", "{command:?} is answered {verdict:?} and must be {must:?}");
+                naive.report_paid_debts();
             }
             for taken in facts.taken_by(number) {
                 naive.message(&taken.message);
@@ -102,6 +105,7 @@ impl Exchange {
                     let note = self.notes.entry((delivery.from, entry.cell)).or_default().pop_front();
                     naive.take_note(delivery.from, note.expect("it was compared when it was sent"));
                 }
+                naive.report_paid_debts();
             }
         }
         naive.is_trimmed = real.journal().is_some_and(|journal| journal.start().sequence > 0);
@@ -300,6 +304,14 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
                 lines.extend(accounts.iter().map(|account| (*to, 3, *market, *account, 0, 0, 0)));
             }
             Message::CancelTakenIn { account } => lines.push((*to, 4, MarketId(0), *account, 0, 0, 0)),
+            Message::Correction(message) => match &**message {
+                CorrectionMessage::Notice { market, correction, accounts } => {
+                    lines.extend(accounts.iter().map(|account| (*to, 5, *market, *account, correction.0 as i64, 0, 0)));
+                }
+                CorrectionMessage::Paid { market, lines: paid } => {
+                    lines.extend(paid.iter().map(|(account, amount)| (*to, 6, *market, *account, amount.0, 0, 0)));
+                }
+            },
             Message::Marker { .. }
             | Message::Policy(_)
             | Message::Standing { .. }
@@ -321,6 +333,8 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             }
             Sent::CancelAll(account, market) => right.push((*to, 2, *market, *account, 0, 0, 0)),
             Sent::Left(market, account) => right.push((*to, 3, *market, *account, 0, 0, 0)),
+            Sent::Notice(market, account, id) => right.push((*to, 5, *market, *account, *id as i64, 0, 0)),
+            Sent::Paid(market, account, amount) => right.push((*to, 6, *market, *account, *amount, 0, 0)),
             Sent::CancelTakenIn(account) => right.push((*to, 4, MarketId(0), *account, 0, 0, 0)),
         }
     }

@@ -7,16 +7,17 @@ use stakehold_actors::domain::{
     cash_out::{CashOut, WHOLE_BP},
     cell::views::Needed,
     command::{Command, Fund, Instruction, Verdict},
+    corrections::{Bets, Correction, Fix},
     order_details::OrderRefs,
     sportsbook::{BookCommand, LegRequest, PricePolicy, PricedLeg, PricedTicket, TicketId, TicketRequest},
     starting_price::SpTerms,
-    types::{AccountId, Minor, Persistence},
+    types::{AccountId, MarketId, Minor, Persistence},
 };
 
 use super::{
     futures::Future,
     house::{DELAY_S, House},
-    moves::{Act, Kind, Move, Order, Slip, When},
+    moves::{Act, Kind, Move, Order, Provoked, Slip, When},
 };
 
 pub const ACCOUNTS: [AccountId; 3] = [AccountId(1), AccountId(2), AccountId(3)];
@@ -68,6 +69,7 @@ impl<'a> League<'a> {
         league.withdraw();
         league.house.settle(&future.result());
         league.withdraw();
+        league.make(When::AfterResult);
         league
     }
 
@@ -112,9 +114,35 @@ impl<'a> League<'a> {
                 Act::Ticket(ref slip) => _ = self.with_money(account, |league| league.ticket(account, slip)),
                 Act::CancelAll(market) => _ = self.house.exchange.run(Command::CancelAll { account, market }),
                 Act::Wait => self.house.exchange.pass(AFTER_DELAY_MS),
+                Act::Provoke(market, provoked) => _ = self.provoke(account, market, provoked),
             }
             self.withdraw();
         }
+    }
+
+    /// Staff agree to any correction that the cell takes, except one that would itself be a gift of the house's money.
+    fn provoke(&mut self, account: AccountId, market: MarketId, provoked: Provoked) -> Option<()> {
+        let exchange = &mut self.house.exchange;
+        let runners = exchange.cell.market(market)?.view().runners;
+        let fix = match provoked {
+            Provoked::Void(nth) => {
+                let orders = exchange.cell.orders_of(account, Some(market));
+                let order = orders.iter().filter(|order| order.matched.is_positive()).cycle().nth(nth)?.order;
+                Fix::VoidBets { market, bets: Bets { orders: vec![order], ..Bets::default() } }
+            }
+            _ if ACCOUNTS.iter().any(|member| !exchange.cell.tickets(*member, None, 1).items.is_empty()) => {
+                return None;
+            }
+            Provoked::Factor(factor) => {
+                Fix::Factor { market, runner: runners.iter().find(|runner| runner.removed.is_some())?.runner, factor }
+            }
+            Provoked::NonRunner(factor) => Fix::NonRunner { market, runner: runners.last()?.runner, factor },
+        };
+        let correction = Correction { fix, note: String::new(), reference: exchange.reference() };
+        (exchange.run(Command::Correct(correction.into())) == Verdict::Done).then_some(())?;
+        exchange.pass(100);
+        exchange.run(Command::Open { market });
+        Some(())
     }
 
     fn orders(&self, Order { runner, side, tick, size, kind, .. }: Order) -> Vec<BatchOrder> {

@@ -25,6 +25,7 @@ pub enum When {
     /// This and the next come a second later, which is within a bet delay.
     IfNews,
     IfQuiet,
+    AfterResult,
 }
 
 #[derive(Clone, Debug)]
@@ -35,6 +36,18 @@ pub enum Act {
     CashOut(MarketId),
     /// For a bet delay.
     Wait,
+    /// Gets staff to make a correction in the market.
+    Provoke(MarketId, Provoked),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Provoked {
+    /// Of the account's matched orders, counted round.
+    Void(usize),
+    /// Of the first removed runner.
+    Factor(u32),
+    /// The last runner, with this factor.
+    NonRunner(u32),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -123,6 +136,13 @@ fn draw(house: &House, rng: &mut Rng) -> Move {
         1 => Act::CancelAll(order.market),
         2 => Act::CashOut(order.market),
         3 => Act::Wait,
+        4..8 => {
+            let (nth, factor) = (rng.below(4) as usize, *rng.pick(&[0, 30_000, 90_000]));
+            let voids = Provoked::Void(nth);
+            let provoked = *rng.pick(&[voids, voids, voids, Provoked::Factor(factor), Provoked::NonRunner(factor)]);
+            let when = *rng.pick(&[When::Now, When::AfterResult]);
+            return Move { when, account: *rng.pick(&ACCOUNTS), act: Act::Provoke(order.market, provoked) };
+        }
         _ => Act::Order(order),
     };
     let when = if rng.percent(85) { When::Now } else { *rng.pick(&[When::IfNews, When::IfQuiet]) };
@@ -166,7 +186,8 @@ fn nudge(like: Order, house: &House, rng: &mut Rng) -> Order {
 
 impl fmt::Display for Move {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let when = ["Account", "After any news, account", "Without news, account"][self.when as usize];
+        let when = ["Account", "After any news, account", "Without news, account", "After the result, account"]
+            [self.when as usize];
         write!(f, "{when} {} ", self.account)?;
         match &self.act {
             Act::Order(Order { market, runner, side, tick, size, kind }) => {
@@ -190,6 +211,7 @@ impl fmt::Display for Move {
             }
             Act::CancelAll(market) => write!(f, "cancels its orders in market {market}."),
             Act::CashOut(market) => write!(f, "cashes out in market {market}."),
+            Act::Provoke(market, provoked) => write!(f, "provokes a correction in market {market}: {provoked:?}."),
             Act::Wait => f.write_str("waits for a bet delay."),
         }
     }

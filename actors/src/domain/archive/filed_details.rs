@@ -1,6 +1,8 @@
 //! A settled market's [order details](OrderDetail): a second B+ tree of [`Sheet`]s, keyed by order id alone. The
 //! [first tree](super::filed_orders) serves as its index by account.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
@@ -97,18 +99,22 @@ pub struct DetailSearch {
     /// The market's latest result, and the end of its payout.
     result: Option<MarketResult>,
     settled_at: Option<u64>,
+    /// Present if corrections have changed its orders.
+    corrected: Option<Arc<Market>>,
 }
 
 impl DetailSearch {
     pub(crate) fn in_memory(market: &Market, selection: Selection) -> Self {
-        Self { found: market.select(&selection), selection, sheets: Vec::new(), result: None, settled_at: None }
+        let found = market.select(&selection);
+        Self { found, selection, sheets: Vec::new(), result: None, settled_at: None, corrected: None }
     }
 
-    pub(crate) fn in_tree(market: &Market, root: Option<Place>, selection: Selection) -> Self {
+    pub(crate) fn in_tree(market: &Arc<Market>, root: Option<Place>, selection: Selection) -> Self {
         let sheets =
             root.filter(|_| selection.overlaps(None, OrderId(u64::MAX))).map(|root| (None, root)).into_iter().collect();
         let (result, settled_at) = (market.result().cloned(), market.settled_at());
-        Self { selection, found: Paged { items: Vec::new(), next: None }, sheets, result, settled_at }
+        let corrected = market.has_restated().then(|| market.clone());
+        Self { selection, found: Paged { items: Vec::new(), next: None }, sheets, result, settled_at, corrected }
     }
 
     /// By ascending id.
@@ -129,7 +135,8 @@ impl Gather for DetailSearch {
         let floor = self.sheets.pop().and_then(|(floor, _)| floor);
         match sheet {
             Sheet::Details(details) => {
-                for bet in details.into_iter().rev() {
+                for mut bet in details.into_iter().rev() {
+                    self.corrected.iter().for_each(|market| market.restate_bet(&mut bet));
                     let mut detail = settle(bet, self.result.as_ref(), self.settled_at);
                     if let Selection::Ids { with_fills: false, .. } = self.selection {
                         detail.more_fills = !std::mem::take(&mut detail.fills).is_empty();

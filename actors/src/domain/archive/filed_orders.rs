@@ -1,13 +1,14 @@
 //! A settled or final market's orders in the cell's history: a [B+ tree](super::filed_tree), keyed by account and order
 //! id, whose nodes are [`Sheet`]s.
 
-use std::ops::RangeInclusive;
+use std::{ops::RangeInclusive, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
 use super::{filed_details::UnsettledBet, filed_tree::Levels};
 use crate::domain::{
+    market::Market,
     reads::{bet_result::void, views::OrdersPage},
     types::{AccountId, OrderId, OrderView},
 };
@@ -78,6 +79,8 @@ pub struct Search {
     /// Stack of nodes to visit, with the lowest keys on top.
     sheets: Vec<Place>,
     is_void: bool,
+    /// Present if corrections have changed its orders.
+    corrected: Option<Arc<Market>>,
 }
 
 impl Search {
@@ -85,12 +88,16 @@ impl Search {
     pub fn new(top: Option<Place>, account: AccountId, page: OrdersPage) -> Self {
         // A closed market has no open orders.
         let sheets = top.filter(|_| !page.open).into_iter().collect();
-        Self { account, page, found: Vec::new(), sheets, is_void: false }
+        Self { account, page, found: Vec::new(), sheets, is_void: false, corrected: None }
     }
 
     /// Sets whether the market's latest result is void.
     pub(crate) fn void_if(self, is_void: bool) -> Self {
         Self { is_void, ..self }
+    }
+
+    pub(crate) fn restated_by(self, market: &Arc<Market>) -> Self {
+        Self { corrected: market.has_restated().then(|| market.clone()), ..self }
     }
 
     /// The key range to search.
@@ -101,6 +108,9 @@ impl Search {
 
     /// Oldest first.
     pub fn orders(mut self) -> Vec<OrderView> {
+        if let Some(market) = &self.corrected {
+            self.found.iter_mut().for_each(|order| market.restate(order));
+        }
         if self.is_void {
             self.found.iter_mut().for_each(void);
         }

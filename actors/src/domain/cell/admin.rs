@@ -144,6 +144,9 @@ impl Cell {
             }
             AdminQuery::ServiceKeys => AdminOutcome::ServiceKeys(self.service_keys()),
             AdminQuery::PendingIdentities => AdminOutcome::PendingIdentities(self.pending_identities()),
+            AdminQuery::Preview(correction) => AdminOutcome::Preview(self.preview_correction(correction)),
+            AdminQuery::Corrections(ids) => AdminOutcome::Corrections(self.corrections(ids)),
+            AdminQuery::Debts => AdminOutcome::Debts(self.debts()),
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

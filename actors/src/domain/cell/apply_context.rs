@@ -15,12 +15,13 @@ use crate::domain::{
     market::{Changes, Market, MarketAccount},
     money::ledger::{Account, Posting},
     ordering::funding::Funding,
+    oversight::corrections::Debt,
     reads::views::{Few, MarketDelta},
     types::{AccountId, MarketId, Minor},
 };
 
 /// Maximum number of lines per message.
-fn max_lines() -> usize {
+pub(super) fn max_lines() -> usize {
     limit!(1_024, miniature = 2)
 }
 
@@ -30,6 +31,8 @@ const MERGE_WITHIN: usize = 32;
 /// The time and the accumulated output of one command, message or deadline.
 pub(super) struct ApplyContext<'a> {
     pub stamp: Stamp,
+    /// The debts that have been paid, and that their markets have still to be told of.
+    pub paid: Vec<Debt>,
     out: &'a mut Out<Cell>,
     quiet: bool,
     postings: Vec<Posting>,
@@ -59,6 +62,7 @@ impl<'a> ApplyContext<'a> {
     pub fn new(stamp: Stamp, out: &'a mut Out<Cell>, quiet: bool, postings: Vec<Posting>) -> Self {
         Self {
             stamp,
+            paid: Vec::new(),
             out,
             quiet,
             postings,
@@ -118,6 +122,7 @@ impl Message {
             | Message::Forget { .. }
             | Message::Unverified { .. }
             | Message::Sportsbook(_)
+            | Message::Correction(_)
             | Message::CancelTakenIn { .. } => 0,
         }
     }
@@ -236,7 +241,7 @@ impl Cell {
         let (account, stamp) = (line.account, ctx.stamp);
         let split = self.wallets.change(account, |wallet| {
             let split = wallet.collect(line.amount);
-            if line.kind == CollectKind::NonRunner {
+            if line.kind.is_margin() {
                 wallet.moved(market, line.amount);
             }
             wallet.note(stamp, LineKind::Collect, line.amount, Some(market), None);
@@ -245,8 +250,11 @@ impl Cell {
         let split = split.unwrap_or_else(|| {
             panic!("a market collects only from a wallet that gave some, not from account {account}")
         });
-        if line.kind == CollectKind::Correction {
+        if !line.kind.is_margin() {
             self.protections.count_result(stamp, account, Minor::ZERO, line.amount);
+        }
+        if matches!(line.kind, CollectKind::AwaitedMargin | CollectKind::AwaitedLoss) {
+            self.open_debt(ctx, market, line, split.owed);
         }
         reached!("money.collected", split.available.is_positive());
         reached!("money.owed", split.owed.is_positive());
@@ -327,9 +335,15 @@ impl Cell {
             }
             ctx.post(account(posting.debit), account(posting.credit), posting.amount);
         }
+        let kind = match kinds.collect {
+            CollectKind::NonRunner if changes.awaits_payment => CollectKind::AwaitedMargin,
+            CollectKind::Correction if changes.awaits_payment => CollectKind::AwaitedLoss,
+            kind => kind,
+        };
         for (account, amount) in &changes.collects {
-            let line = CollectLine { account: *account, amount: *amount, kind: kinds.collect };
-            moved.remove(account);
+            let line = CollectLine { account: *account, amount: *amount, kind };
+            // Any rest of the loss was paid from a held gain.
+            moved.entry(*account).and_modify(|change| *change += *amount);
             self.charge(ctx, Account::Margin(market, *account), market, line);
         }
         for (account, amount) in &changes.releases {

@@ -92,6 +92,10 @@ impl Cell {
             // Removing a runner voids its bets, and cannot be undone.
             Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => self.at_stake_in(*market),
             Command::Resettle { market, .. } => self.market(*market).map(|_| Scrutiny::Always(Role::Trader)),
+            // One that is certain to be refused takes no approver's time.
+            Command::Correct(correction) => {
+                self.check_correction(correction).ok().map(|_| Scrutiny::Always(Role::Risk))
+            }
             // With swapped names, an honest person would settle on the wrong runner.
             Command::UpdateMarket { market, update, .. } if is_staff && renames(self.market(*market)?, update) => {
                 self.at_stake_in(*market)
@@ -369,6 +373,7 @@ impl Cell {
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
             Command::Match { call, .. } => content(&Call::Match(call)),
+            Command::Correct(correction) => content(&Call::Correct(correction)),
             Command::SetDiscount { discount_bp, .. } => content(&accounts::Call::Discount(*discount_bp)),
             command => match new_payment(command) {
                 Some(call) if instant_withdrawal(command).is_some() => withdrawal_content(call.amount),

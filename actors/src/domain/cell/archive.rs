@@ -79,10 +79,13 @@ impl Cell {
         }
     }
 
-    /// Markets that were settled at or before `stamp` and are not final.
+    /// Markets that were settled at or before `stamp` and can become final.
     pub fn settled_since(&self, stamp: Stamp) -> impl Iterator<Item = MarketId> {
         let settled = move |archive: &ArchiveState| matches!(archive, ArchiveState::Settled(since) if *since <= stamp);
-        let markets = self.markets.iter().filter(move |slot| settled(&slot.archive) && !slot.market.settling());
+        let markets = self
+            .markets
+            .iter()
+            .filter(move |slot| settled(&slot.archive) && !slot.market.settling() && !slot.market.is_holding());
         markets.map(|slot| slot.market.id())
     }
 
@@ -151,7 +154,7 @@ impl Cell {
     pub fn orders_in(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Orders {
         let Some(slot) = self.markets.get(&market) else { return Orders::Here(Vec::new()) };
         let is_void = slot.market.result() == Some(&MarketResult::Void);
-        let filed = |top| Orders::Filed(Search::new(top, account, page).void_if(is_void));
+        let filed = |top| Orders::Filed(Search::new(top, account, page).void_if(is_void).restated_by(&slot.market));
         if let Some(roots) = slot.roots() {
             return filed(roots.orders.filter(|_| slot.market.has_account(account)));
         }

@@ -4,7 +4,8 @@
 //!    history, so from then on it returns any funding and answers the market's references with `MARKET_FINAL`. The
 //!    caller must replace that with the result of [`Cell::search_answers`].
 //! 2. Each step files a bounded part of one sealed market.
-//! 3. The last step frees the memory. Positions stay until the market is final, because corrections need them.
+//! 3. The last step frees the memory. Positions and a packed list of the matches stay until the market is final, because
+//!    corrections need them.
 //!
 //! Nothing that is filed here depends on the result. A read applies the latest one.
 
@@ -21,6 +22,7 @@ use crate::domain::{
         filed_trades::{Moment, TradeFiler},
         filed_tree::{Child, Levels, Writer},
     },
+    format,
     ordering::deadlines::Deadline,
     retries::references::{SortKey, Sorter},
     types::{MarketId, OrderId},
@@ -83,9 +85,10 @@ impl Cell {
     pub(super) fn filing_step(&mut self, ctx: &ApplyContext<'_>) {
         // A correction that has begun to report its orders needs them until it ends.
         let is_ready = |id: &MarketId| self.market(*id).is_some_and(|market| !market.settling());
+        let (count, keeps_matches) = (self.head.accounts_per_step, self.format >= format::CORRECTIONS);
         if let Some(id) = self.markets.to_file.iter().copied().find(is_ready)
             && let Some(slot) = self.markets.get_mut(&id)
-            && slot.file(self.head.accounts_per_step, &mut Writer { history: &mut self.history, filing: self.filing })
+            && slot.file(count, keeps_matches, &mut Writer { history: &mut self.history, filing: self.filing })
         {
             reached!("filing.finished");
             self.markets.to_file.remove(&id);
@@ -110,7 +113,7 @@ impl MarketSlot {
     }
 
     /// Adds up to `count` entries to each tree. Returns whether the market is filed.
-    fn file(&mut self, count: u32, writer: &mut Writer<'_>) -> bool {
+    fn file(&mut self, count: u32, keeps_matches: bool, writer: &mut Writer<'_>) -> bool {
         let FilingState::Filing(mut progress) = std::mem::take(&mut self.filing) else {
             unreachable!("market {} is queued for filing", self.market.id())
         };
@@ -119,6 +122,10 @@ impl MarketSlot {
             progress.trades.step(&self.market, count as usize, writer),
             self.file_answers(&mut progress, count as usize, writer),
         ];
+        if keeps_matches {
+            let count = if done.contains(&false) { count as usize } else { usize::MAX };
+            Arc::make_mut(&mut self.market).pack_matches(count);
+        }
         if done.contains(&false) {
             self.filing = FilingState::Filing(progress);
             return false;

@@ -23,6 +23,7 @@ use crate::domain::{
     market::{Changes, Market},
     matches::MatchCall,
     ordering::{deadlines::Deadline, interruptions::Interruption},
+    oversight::corrections::Correction,
     retries::{
         content::content,
         references::{Key, Known, Stored},
@@ -41,6 +42,7 @@ pub(super) enum Call<'a> {
     PutEvent(&'a Event),
     Update(MarketId, &'a MarketUpdate),
     Match(&'a MatchCall),
+    Correct(&'a Correction),
 }
 
 impl Cell {

@@ -68,7 +68,8 @@ impl Cell {
     /// Counts a payout towards the limits and as play, and lets it rest.
     pub(super) fn count_credit(&mut self, now: Stamp, line: &CreditLine) {
         let stake = match line.kind {
-            CreditKind::Settlement => line.left_market,
+            // A gain that the market holds is counted in `left_market`.
+            CreditKind::Settlement => line.left_market.or_zero(),
             CreditKind::Correction => Minor::ZERO,
             CreditKind::Release | CreditKind::Return => return,
         };

@@ -88,5 +88,6 @@ impl Cell {
         reached!("settle.corrected", version > 1);
         self.record_settled(id, ctx.stamp);
         ctx.emit(Effect::Settled { market: id, version });
+        self.release_holds(ctx, id, &[]);
     }
 }

@@ -16,6 +16,7 @@
 //!   non-runner policy, refusals, self-cancels          format 11
 //!   extension, detail tree, filing state               format 11
 //!   extension of the copy that is being archived       format 11
+//!   its supplement, before that                        format 12
 //! interruptions                                        format 10
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
@@ -25,6 +26,7 @@
 //! administration                                       if bit 1
 //!   staff's totals, requesters of withdrawals          format 12
 //!   feeds' heartbeats, buckets of feeders, people      format 12
+//!   corrections and their debts                        format 12
 //! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4
@@ -108,7 +110,7 @@ impl Cell {
                 .chain(verdicts)
                 .chain(archive)
                 .chain(extension)
-                .chain(self.has_catalogue().then(|| details_bytes(slot)))
+                .chain(self.has_catalogue().then(|| details_bytes(slot, format)))
         });
         let everywhere = format >= format::CANCELS_EVERYWHERE;
         let cancels = everywhere.then(|| self.cancels.chunks()).into_iter().flatten();
@@ -232,7 +234,7 @@ impl Cell {
                 self_cancelled = Arc::new(take(rest, "self-cancels")?);
             }
             let (details, filing) = if format >= format::CATALOGUE {
-                take_details(rest, &mut market, &mut archive)?
+                take_details(rest, format, &mut market, &mut archive)?
             } else {
                 Default::default()
             };
@@ -318,9 +320,12 @@ impl Cell {
     }
 }
 
-fn details_bytes(slot: &MarketSlot) -> Vec<u8> {
+fn details_bytes(slot: &MarketSlot, format: u16) -> Vec<u8> {
     let written = bytes(&(slot.market.saved_extension(), &slot.details, &slot.filing));
     match &slot.archive {
+        ArchiveState::Filing(market, ..) if format >= format::CORRECTIONS => {
+            plain::write(&(market.saved_supplement(), market.saved_extension()), written)
+        }
         ArchiveState::Filing(market, ..) => plain::write(&market.saved_extension(), written),
         _ => written,
     }
@@ -328,6 +333,7 @@ fn details_bytes(slot: &MarketSlot) -> Vec<u8> {
 
 fn take_details(
     bytes: &mut &[u8],
+    format: u16,
     market: &mut Market,
     archive: &mut ArchiveState,
 ) -> Result<(DetailTree, FilingState), String> {
@@ -335,6 +341,9 @@ fn take_details(
     let details = take(bytes, "detail tree")?;
     let filing = take(bytes, "filing state")?;
     if let ArchiveState::Filing(market, ..) = archive {
+        if format >= format::CORRECTIONS {
+            Arc::make_mut(market).restore_supplement(take(bytes, "market supplement")?);
+        }
         Arc::make_mut(market).restore_extension(take(bytes, "market extension")?);
     }
     Ok((details, filing))

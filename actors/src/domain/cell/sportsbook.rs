@@ -8,6 +8,7 @@
 //! - `offers`, `legs`: the market's side.
 //! - `views`: reads.
 
+mod amending;
 mod booking;
 mod legs;
 mod money;

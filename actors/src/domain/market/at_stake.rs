@@ -28,7 +28,7 @@ impl Market {
     /// result.
     pub(crate) fn revocable_payout(&self, number: u32) -> Option<(AccountId, Minor)> {
         let account = (number < self.accounts_correctable()).then(|| &self.accounts[number as usize])?;
-        let worst_loss = (-self.least_profit(account)).or_zero();
+        let worst_loss = (-self.least_profit(&account.positions)).or_zero();
         Some((account.id, account.settled.net - account.settled.commission + worst_loss))
     }
 }

@@ -81,10 +81,10 @@ impl Market {
         for order in owner.resting.iter() {
             market.withdraw_rest(order, WithdrawReason::Cancelled, &mut changes);
         }
-        let worst_before = market.least_profit(&market.accounts[account as usize]);
+        let worst_before = market.least_profit(&market.accounts[account as usize].positions);
         market.place_hedges(first_id, call, account, &targets, &mut changes)?;
 
-        let value = market.least_profit(&market.accounts[account as usize]);
+        let value = market.least_profit(&market.accounts[account as usize].positions);
         if value < worst_before.min(Minor::ZERO) {
             return Err(Refusal::ExposureWouldRise);
         }

@@ -37,6 +37,8 @@ pub struct Changes {
     pub(crate) self_cancelled: Vec<OrderId>,
     /// The new fills, in execution order.
     pub(crate) fills: Vec<FillNo>,
+    /// Whether the market [holds](super::holds) gains until `collects` are paid.
+    pub(crate) awaits_payment: bool,
     /// The time of the operation, which the cell sets beforehand.
     pub(crate) now: u64,
     /// Scratch space for the running operation, kept here to reuse its allocations.
@@ -78,6 +80,7 @@ impl Changes {
         self.commission = Minor::ZERO;
         self.rounding = Minor::ZERO;
         self.cross = Minor::ZERO;
+        self.awaits_payment = false;
         self.touched.accounts.clear();
         self.touched.orders.clear();
         self.touched.levels.clear();

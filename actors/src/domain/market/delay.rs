@@ -79,8 +79,11 @@ impl Market {
         delays.queue.get(delays.places.get(&key)?)
     }
 
-    /// The checks for a new instruction that the rules and the waiting instructions add.
+    /// The checks for a new instruction that the rules, the waiting instructions and the holds add.
     pub(crate) fn check_delay_rules(&self, instruction: &Instruction) -> Result<(), Refusal> {
+        if self.supplement.holds.contains_key(&instruction.account()) {
+            return Err(Refusal::CorrectionUnpaid);
+        }
         let is_fill_or_kill = || match instruction.action() {
             Action::Place(order) => order.fill_or_kill,
             Action::Batch(batch) => batch.orders.iter().any(|given| given.order.fill_or_kill),

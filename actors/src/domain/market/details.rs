@@ -62,7 +62,9 @@ impl Market {
 
     pub(crate) fn unsettled_bet(&self, number: OrderNo, with_fills: bool) -> UnsettledBet {
         let ((account, order), note) = (self.unsettled(number), self.note(number));
-        let mut latest = self.fills_of(number).map(|(position, fill)| OrderFill {
+        let runner = self.order_ref(number).runner;
+        let stands = |(position, _): &(u32, _)| !self.supplement.restatements.is_void((runner, *position));
+        let mut latest = self.fills_of(number).filter(stands).map(|(position, fill)| OrderFill {
             position,
             at: self.time_of(fill),
             price: fill.price,

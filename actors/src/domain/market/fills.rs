@@ -15,11 +15,7 @@ impl Market {
     pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> impl Iterator<Item = records::Fill> {
         let runner = &self.runners[usize::from(runner)];
         let fill = &runner.fills[position as usize];
-        let kind = match self.auction_of(fill) {
-            Some(_) => FillKind::StartingPrice,
-            None if fill.is_cross() => FillKind::Cross,
-            None => FillKind::Direct,
-        };
+        let kind = self.kind_of(fill);
         fill.orders().map(move |number| {
             let order = self.order_ref(number);
             records::Fill {
@@ -35,6 +31,14 @@ impl Market {
                 kind,
             }
         })
+    }
+
+    pub(super) fn kind_of(&self, fill: &Fill) -> FillKind {
+        match self.auction_of(fill) {
+            Some(_) => FillKind::StartingPrice,
+            None if fill.is_cross() => FillKind::Cross,
+            None => FillKind::Direct,
+        }
     }
 
     /// A runner's fills in execution order, even if it was removed.

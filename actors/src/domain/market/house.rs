@@ -22,7 +22,7 @@ use crate::domain::{
 /// The counterparty of every leg. It has no margin or wallet, and pays no commission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct House {
-    positions: Positions,
+    pub positions: Positions,
     /// Its result in the latest settlement.
     net: Minor,
 }

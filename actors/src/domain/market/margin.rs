@@ -110,13 +110,13 @@ impl Market {
         MarginRule { outcomes, has_lines: self.definition.has_lines(), covered, removals: self.removals_left() }
     }
 
-    /// The account's profit in the worst result, whatever the policy for non-runners.
-    pub(super) fn least_profit(&self, account: &Account) -> Minor {
+    /// The profit in the worst result, whatever the policy for non-runners.
+    pub(super) fn least_profit(&self, positions: &Positions) -> Minor {
         if self.definition.has_lines() {
-            return lines::least_profit(&self.definition, &account.positions);
+            return lines::least_profit(&self.definition, positions);
         }
         let (winners, complete) = (usize::from(self.definition.winners), self.definition.complete);
-        let positions = account.positions.iter().map(|(_, position)| position);
+        let positions = positions.iter().map(|(_, position)| position);
         Outcomes { live: usize::from(self.live), winners, complete }.worst_case(positions)
     }
 
@@ -141,7 +141,10 @@ impl Market {
         for (account, resize) in unmatched.chain(self.supplement.delays.claims()) {
             resize.apply_to(&mut self.accounts.at_mut(account as usize).stakes, removals);
         }
-        for fill in self.runners.iter().flat_map(|runner| runner.fills.iter()) {
+        let fills = self.runners.iter().zip(0..).flat_map(|(runner, number)| {
+            runner.fills.iter().zip(0..).map(move |(fill, position)| (fill, (number, position)))
+        });
+        for (fill, _) in fills.filter(|(_, id)| !self.supplement.restatements.is_void(*id)) {
             for order in [fill.back, fill.lay].map(|number| &self.orders[number.0 as usize]) {
                 let stakes = &mut self.accounts.at_mut(order.account as usize).stakes;
                 stakes.add_fill(order.runner, order.side, fill.price, fill.stake, removals);

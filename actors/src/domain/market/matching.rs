@@ -200,7 +200,7 @@ impl Market {
             let excess = account.margin - exposure;
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);
-            if excess.is_positive() {
+            if excess.is_positive() && !self.supplement.holds.contains_key(&account.id) {
                 account.margin -= excess;
                 self.margins -= i128::from(excess.0);
                 out.releases.push((account.id, excess));

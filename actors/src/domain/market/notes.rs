@@ -90,11 +90,14 @@ impl Market {
     pub(super) fn link_fill(&mut self, FillNo { runner, position }: FillNo) -> &mut Fill {
         let fill = self.fills_on(runner)[position as usize];
         let (earlier, is_reduced) = (self.note(fill.maker()).last_fill, fill.price != self.original_price(&fill));
+        let is_void = self.supplement.restatements.is_void((runner, position));
         for order in fill.orders() {
             let note = self.extension.notes.at_mut(order.0 as usize);
             note.last_fill = position + 1;
-            note.rounded_off = note.rounded_off.saturating_add((fill.stake.times(fill.price) % 100) as u32);
-            note.price_reduced |= is_reduced;
+            if !is_void {
+                note.rounded_off = note.rounded_off.saturating_add((fill.stake.times(fill.price) % 100) as u32);
+                note.price_reduced |= is_reduced;
+            }
         }
         let fill = self.fills_on_mut(runner).at_mut(position as usize);
         fill.earlier = earlier;

@@ -3,7 +3,7 @@
 
 use stakehold_raft::reached;
 
-use super::{Changes, Market, matching::WithdrawReason, orders::Flags};
+use super::{Changes, Market, matching::WithdrawReason, orders::Flags, restatements::Removal};
 use crate::domain::{
     format,
     listing::options::NonRunners,
@@ -55,6 +55,8 @@ impl Market {
         self.drop_claims();
         if format >= format::MARKET_SAFEGUARDS {
             self.supplement.factors.push(factor);
+            let fills = self.runners.iter().map(|runner| runner.fills.len() as u32).collect();
+            self.restatements_mut().removals.push(Removal { runner: number, fills });
         }
         self.withdraw_all(out, |order| match order.side {
             _ if order.runner == number => Some(WithdrawReason::Lapsed(LapseReason::RunnerRemoved)),
@@ -80,7 +82,7 @@ impl Market {
         Ok(())
     }
 
-    fn void_runner(&mut self, number: u16, factor: u32, out: &mut Changes) {
+    pub(super) fn void_runner(&mut self, number: u16, factor: u32, out: &mut Changes) {
         let runner = &mut self.runners[usize::from(number)];
         assert!(runner.book.is_empty(), "the orders of a removed runner have lapsed");
         runner.removed = Some(factor);
@@ -101,7 +103,10 @@ impl Market {
     /// Every fill so far gets its reduced price, and the layer's liability is computed again.
     fn reduce_prices(&mut self, reduce: impl Fn(u32) -> u32, out: &mut Changes) {
         for (runner, number) in self.runners.iter_mut().zip(0..) {
-            for fill in runner.fills.iter_mut() {
+            for (fill, position) in runner.fills.iter_mut().zip(0..) {
+                if self.supplement.restatements.is_void((number, position)) {
+                    continue;
+                }
                 let reduced = reduce(fill.price);
                 let less = liability(fill.stake, fill.price) - liability(fill.stake, reduced);
                 let value_less = fill.stake.times(fill.price.strict_sub(reduced));
@@ -122,7 +127,7 @@ impl Market {
     }
 
     /// Raises every short margin to its exposure. `finish` then releases any excess.
-    fn cover(&mut self, out: &mut Changes) {
+    pub(super) fn cover(&mut self, out: &mut Changes) {
         for number in 0..self.accounts.len() {
             if self.shortfall(number).is_positive() {
                 for order in self.accounts[number].resting.clone().iter() {

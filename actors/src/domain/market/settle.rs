@@ -130,6 +130,9 @@ impl Market {
                 out.touched.orders.extend(self.orders_of_account(&self.accounts[number]).filter(matched));
             }
         }
+        if self.is_holding() {
+            self.withhold(out);
+        }
         progress.next = end as u32;
         let finished = end == self.accounts.len();
         if finished {
@@ -161,16 +164,25 @@ impl Market {
     /// more.
     ///
     /// # Errors
-    /// If the market is unsettled or still settling.
+    /// If the market is unsettled, is still settling, or holds the gains from a correction.
     pub fn finalise(&mut self) -> Result<(), Refusal> {
         if self.settlement.version == 0 || self.settling() {
             return Err(Refusal::WrongState);
+        }
+        if self.is_holding() {
+            return Err(Refusal::CorrectionUnpaid);
         }
         if !self.settlement.finalised {
             self.settlement.finalised = true;
             self.sequence += 1;
             self.extension.version += u64::from(self.is_extended());
             self.accounts = Accounts::default();
+            // Only filed orders that must be restated need anything of it.
+            if self.has_restated() {
+                self.restatements_mut().packed = Default::default();
+            } else {
+                self.supplement.restatements = Default::default();
+            }
             self.drop_bets();
         }
         Ok(())

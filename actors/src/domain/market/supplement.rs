@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Market, delay::Delays};
+use super::{Market, delay::Delays, holds::Holds, restatements::Restatements};
 use crate::domain::{containers::shared, ordering::delay::DelayRules, types::RunnerId};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +21,10 @@ pub(crate) struct Supplement {
     pub(super) rules: DelayRules,
     #[serde(with = "shared")]
     pub(super) delays: Arc<Delays>,
+    #[serde(with = "shared")]
+    pub(super) restatements: Arc<Restatements>,
+    #[serde(with = "shared")]
+    pub(super) holds: Arc<Holds>,
 }
 
 impl Market {

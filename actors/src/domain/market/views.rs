@@ -226,7 +226,9 @@ impl Market {
     fn view_of(&self, number: OrderNo, is_market_void: bool) -> OrderView {
         let order: &Order = self.order_ref(number);
         let void = order.flags.has(Flags::VOIDED) || is_market_void;
-        let (matched, voided) = if void { (Minor::ZERO, order.matched) } else { (order.matched, Minor::ZERO) };
+        let corrected = || self.supplement.restatements.void_stakes.get(&order.id).copied().unwrap_or_default();
+        let voided = if void { order.matched } else { corrected() };
+        let matched = order.matched - voided;
         OrderView {
             order: order.id,
             market: self.id,

@@ -240,6 +240,8 @@ pub struct Wallets {
     owed: i128,
     /// Accounts with new statement lines. Drained after each command, message or deadline.
     with_new_lines: Vec<AccountId>,
+    /// The amounts by which debts have fallen. Drained likewise.
+    repayments: Vec<(AccountId, Minor)>,
 }
 
 impl Wallets {
@@ -281,6 +283,9 @@ impl Wallets {
             !available.is_positive() || !owed.is_positive(),
             "I2: account {account} has {available} available and owes {owed}"
         );
+        if owed < before.1 {
+            self.repayments.push((account, before.1 - owed));
+        }
         self.available += i128::from(available.0) - i128::from(before.0.0);
         self.owed += i128::from(owed.0) - i128::from(before.1.0);
         Some(result)
@@ -301,6 +306,10 @@ impl Wallets {
     /// Pops an account that has new statement lines. An account appears once per change that added lines.
     pub(crate) fn pop_with_new_lines(&mut self) -> Option<AccountId> {
         self.with_new_lines.pop()
+    }
+
+    pub(crate) fn pop_repayment(&mut self) -> Option<(AccountId, Minor)> {
+        self.repayments.pop()
     }
 
     pub(crate) fn statement_mut(&mut self, account: AccountId) -> Option<&mut Statement> {
@@ -342,7 +351,7 @@ impl Wallets {
         let wallets = Buckets::<AccountId, Wallet>::read(bytes)?;
         let available = wallets.iter().map(|(_, wallet)| i128::from(wallet.available.0)).sum();
         let owed = wallets.iter().map(|(_, wallet)| i128::from(wallet.owed.0)).sum();
-        Ok(Self { wallets, available, owed, with_new_lines: Vec::new() })
+        Ok(Self { wallets, available, owed, ..Self::default() })
     }
 }
 

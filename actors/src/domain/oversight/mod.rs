@@ -2,10 +2,12 @@
 //!
 //! - [`login`]: credentials and sessions. [`admin`]: staff, approvals and the record of acts.
 //! - [`cases`]: suspected fraud and holds. [`protection`]: limits and exclusion.
+//! - [`corrections`]: void bets, corrected prices and the debts that they leave.
 //! - [`ledger_log`]: what a cell stores for the signed Merkle tree over its records.
 
 pub mod admin;
 pub mod cases;
+pub mod corrections;
 pub mod ledger_log;
 pub mod login;
 pub mod person;

@@ -35,6 +35,7 @@ const SCALE: [(u32, u8); 18] = [
     (1_501, 0),
 ];
 const WON: LegResult = LegResult::Ran(WinFraction { numerator: 1, denominator: 1 });
+const LOST: LegResult = LegResult::Ran(WinFraction { numerator: 0, denominator: 1 });
 
 /// The Rule 4 deduction in percent for a runner that was removed with this reduction factor. The factor stands for the
 /// runner's price, so that bettors cannot move it.
@@ -103,6 +104,12 @@ impl Ticket {
     /// The return if every leg wins, or `None` if no amount is that large.
     pub(in crate::domain) fn greatest_return(&self) -> Option<Minor> {
         self.total(&self.legs, &self.sizes, |_, _| Some(WON))
+    }
+
+    /// The return if all undecided legs lose, and if they all win.
+    pub(in crate::domain) fn possible_returns(&self) -> (Minor, Minor) {
+        let with = |rest| self.total(&self.legs, &self.sizes, |part, leg| part.result(leg).or(Some(rest)));
+        (with(LOST).unwrap_or_default(), with(WON).unwrap_or_default())
     }
 
     /// The most that the house can lose on some of the lines. The greatest return must be an amount.

@@ -52,6 +52,7 @@ impl Sportsbook {
         let house = std::iter::once_with(|| plain::write(&self.house, Vec::new()));
         let additions = std::iter::once_with(|| {
             let bytes = write_parts(live, |live| &live.booking, Vec::new());
+            let bytes = write_parts(live, |live| &live.void_legs, bytes);
             let bytes = write_parts(watches, |watch| &watch.race, bytes);
             write_parts(&self.listings, |listing| &listing.supplement, bytes)
         });
@@ -67,6 +68,7 @@ impl Sportsbook {
         let mut listings: Buckets<MarketId, Listing> = Buckets::read(bytes)?;
         if format >= BOOK_SAFEGUARDS {
             read_parts(bytes, &mut tickets.live, |live| &mut live.booking)?;
+            read_parts(bytes, &mut tickets.live, |live| &mut live.void_legs)?;
             read_parts(bytes, &mut tickets.watches, |watch| &mut watch.race)?;
             read_parts(bytes, &mut listings, |listing| &mut listing.supplement)?;
         }

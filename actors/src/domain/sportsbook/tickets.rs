@@ -43,6 +43,9 @@ pub(in crate::domain) struct LiveTicket {
     pub is_at_risk: bool,
     #[serde(skip)]
     pub booking: Option<Booking>,
+    /// A bit for each leg that a correction has voided.
+    #[serde(skip)]
+    pub void_legs: u32,
 }
 
 /// One account's tickets.
@@ -154,11 +157,11 @@ impl Tickets {
 
     /// Brings an accepted ticket's legs up to the latest outcomes.
     pub fn update_legs(&self, live: &mut LiveTicket) {
-        for (leg, before) in live.ticket.legs.iter_mut().zip(live.reserved.iter().flatten()) {
+        for (at, (leg, before)) in live.ticket.legs.iter_mut().zip(live.reserved.iter().flatten()).enumerate() {
             let outcome = self.outcome(leg.market);
             // This cell may not have been told of the removals before the reservation.
             leg.deduction = outcome.deducted.saturating_sub(*before).min(DEDUCTION_MAX.into()) as u8;
-            leg.win = outcome.result_of(leg.runner);
+            leg.win = if live.void_legs >> at & 1 == 1 { Some(LegResult::Void) } else { outcome.result_of(leg.runner) };
             leg.place = leg.each_way.and_then(|terms| match leg.win {
                 Some(LegResult::Void) => leg.win,
                 _ => self.outcome(terms.place_market).result_of(leg.runner),

@@ -10,8 +10,8 @@ use super::{
 use crate::{
     domain::{
         command::{Command, Verdict},
-        format::ADMIN,
-        oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
+        format::{ADMIN, CORRECTIONS},
+        oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
     shell::{
@@ -40,7 +40,7 @@ impl Direct for AdminRequest {
     fn target(&self, cells: Cells) -> Result<CellId, Failure> {
         Ok(self.cell(cells).ok_or(match self {
             Self::Decide(_) => Refusal::UnknownApproval,
-            Self::OpenCase { .. } => Refusal::UnknownMarket,
+            Self::OpenCase { .. } | Self::Correct { .. } => Refusal::UnknownMarket,
             Self::Change { .. } | Self::Read(..) => Refusal::UnknownCase,
         })?)
     }
@@ -48,7 +48,7 @@ impl Direct for AdminRequest {
     fn repeat(&self) -> Repeat {
         match self {
             Self::Read(..) => Repeat::Read,
-            Self::Decide(_) | Self::OpenCase { .. } => Repeat::Idempotent,
+            Self::Decide(_) | Self::OpenCase { .. } | Self::Correct { .. } => Repeat::Idempotent,
             Self::Change { command, .. } => match **command {
                 AdminCommand::Note(_) | AdminCommand::RevokeServiceKey { .. } | AdminCommand::FeedHeartbeat { .. } => {
                     Repeat::Idempotent
@@ -70,12 +70,19 @@ impl Direct for AdminRequest {
         formats::require(&leader.replica, ADMIN, "This call").await?;
         let command = match self {
             Self::Read(_, query) => {
+                if matches!(query, AdminQuery::Preview(_)) {
+                    formats::require(&leader.replica, CORRECTIONS, "A correction").await?;
+                }
                 leader.replica.read_barrier().await?;
                 return Ok(leader.replica.read(|cell| cell.query_admin(query)));
             }
             Self::Change { actor, reason, command } => {
                 formats::require(&leader.replica, command.format(), "This call").await?;
                 attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
+            }
+            Self::Correct { actor, reason, correction } => {
+                formats::require(&leader.replica, CORRECTIONS, "A correction").await?;
+                attribute(leader, *actor, reason, Command::Correct(correction.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),
             Self::OpenCase { actor, finding } => Command::OpenCase { actor: *actor, finding: finding.clone() },

@@ -105,6 +105,7 @@ impl Priority {
             | Command::Marker { .. }
             | Command::TrimJournal { .. }
             | Command::Step
+            | Command::Correct(_)
             | Command::OpenLog { .. }
             | Command::Admin(_)
             | Command::Decide(_)

@@ -15,7 +15,10 @@ use crate::{
         cell::Cell,
         command::{Command, Verdict},
         matches::{MatchAction, Scoreboard},
-        oversight::admin::{ActOutcome, ApprovalId},
+        oversight::{
+            admin::{ActOutcome, ApprovalId},
+            corrections::Correction,
+        },
         types::{AccountId, EventId, MarketId, MarketResult, Minor, Reference, RunnerId},
     },
     shell::replica::ExchangeMachine,
@@ -62,6 +65,8 @@ pub enum Act {
     EventVoid {
         event: EventId,
     },
+    #[doc(hidden)]
+    BetCorrection(Box<Correction>),
 }
 
 /// Collects each act once, without refusals and retries.
@@ -104,6 +109,7 @@ impl LaterActs {
             Command::RemoveRunner { market, runner, factor, reference } => {
                 (None, reference, Act::NonRunner { market, runner, factor })
             }
+            Command::Correct(correction) => (None, correction.reference.clone(), Act::BetCorrection(correction)),
             Command::Match { call, .. } if call.may_pay() => match (call.event, call.action) {
                 (event, MatchAction::Score { report, reference }) => (None, reference, Act::Score { event, report }),
                 (event, MatchAction::Void { reference }) => (None, reference, Act::EventVoid { event }),
@@ -130,6 +136,7 @@ impl LaterActs {
             | Act::Correction { .. }
             | Act::NonRunner { .. }
             | Act::Score { .. }
+            | Act::BetCorrection(_)
             | Act::EventVoid { .. } => cell.has_operator_call(reference),
         };
         let is_missing = |cell, act: &LaterAct| cut.get(cell).is_none_or(|cell| !is_known(cell.machine().cell(), act));

@@ -42,10 +42,11 @@ pub enum EventType {
     Payment,
     CashOut,
     Ticket,
+    Void,
 }
 
 impl EventType {
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Open,
         Self::Post,
         Self::Order,
@@ -61,6 +62,7 @@ impl EventType {
         Self::Payment,
         Self::CashOut,
         Self::Ticket,
+        Self::Void,
     ];
 
     pub fn of(record: &Record) -> Self {
@@ -80,6 +82,7 @@ impl EventType {
             Record::Payment { .. } => Self::Payment,
             Record::CashOut(_) => Self::CashOut,
             Record::Ticket(_) => Self::Ticket,
+            Record::Void { .. } => Self::Void,
         }
     }
 
@@ -100,6 +103,7 @@ impl EventType {
             Self::Payment => "payment",
             Self::CashOut => "cash_out",
             Self::Ticket => "ticket",
+            Self::Void => "void",
         }
     }
 

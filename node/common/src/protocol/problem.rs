@@ -110,6 +110,9 @@ impl Problem {
             | Refusal::NotClaimant
             | Refusal::Excluded
             | Refusal::NotVerified
+            | Refusal::NothingToCorrect
+            | Refusal::CorrectionTooLarge
+            | Refusal::CorrectionUnpaid
             | Refusal::CoolingOff
             | Refusal::NoPendingIncrease
             | Refusal::ExclusionRunning

@@ -5,6 +5,7 @@ import { h, patch } from "../core/dom.js";
 import { clock, dateTime, decimalOdds, money, odds } from "../core/format.js";
 import { watch } from "../core/store.js";
 import { legName, runnerName } from "../sportsbook/names.js";
+import { voidButton } from "../staff/corrections.js";
 import { accountLink } from "../staff/deeds.js";
 import { sideBadge } from "../trading/orders.js";
 import { chart } from "../ui/chart.js";
@@ -109,7 +110,12 @@ export function citedBets(signal, cited) {
   const prices = h("div");
   const view = resource(signal, () => readBets(cited), (bets) => {
     if (bets.length && !prices.firstChild) prices.append(priceChart(signal, bets));
-    return betTable(bets);
+    return [betTable(bets), h("div", "row pad", [...new Set(bets.map(({ market }) => market))].map((market) => {
+      const own = bets.filter((bet) => bet.market === market);
+      const [orders, from, to] = [own.map(({ order }) => Number(order)), own[0].at, own[own.length - 1].at];
+      return voidButton(`Void those in market ${market}`, `Void the cited bets in market ${market}`,
+        { market, orders, from, to });
+    }))];
   });
   watch(signal, view.redraw);
   return card("Bets", [prices, view.element]);

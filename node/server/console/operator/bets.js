@@ -6,6 +6,7 @@ import { clock, dateTime, money, odds } from "../core/format.js";
 import { watch } from "../core/store.js";
 import { legName, runnerName } from "../sportsbook/names.js";
 import { ticketList } from "../sportsbook/tickets.js";
+import { ticketButton, voidButton, voidSpanButton } from "../staff/corrections.js";
 import { accountLink } from "../staff/deeds.js";
 import { sideBadge } from "../trading/orders.js";
 import { spBet } from "../trading/starting-price.js";
@@ -18,8 +19,8 @@ const PAGE_MARKETS = 5;
 /** Of one account in one market. */
 const ORDERS_MAX = 100;
 
-/** @param {import("../ui/table.js").Column<Order>[]} first @param {Order[]} rows */
-const orderTable = (first, rows) => table({
+/** @param {import("../ui/table.js").Column<Order>[]} first @param {Order[]} rows @param {() => void} done */
+const orderTable = (first, rows, done) => table({
   label: "Bets", rows, key: ({ order }) => order, none: "No bets.",
   columns: [
     ...first,
@@ -27,10 +28,13 @@ const orderTable = (first, rows) => table({
       h("small", "muted", `Order ${order}`)], "wide"],
     ["Order", ({ side, sp, size, price }) =>
       [sideBadge(side), " ", sp ? spBet(side, sp) : `${money(size)} at ${odds(price)}`]],
-    ["Matched", ({ matched, average_price: price, remaining }) => [
+    ["Matched", ({ matched, average_price: price, remaining, voided }) => [
       matched > 0 ? `${money(matched)} at ${odds(price ?? 0)}` : "–",
       remaining > 0 && h("small", "muted", `${money(remaining)} waits`),
+      voided > 0 && h("small", "ink-warn", `${money(voided)} void`),
     ], "num"],
+    ["", ({ market, order, matched }) =>
+      matched > 0 && voidButton("Void", `Void order ${order}`, { market, orders: [order] }, done), "num"],
   ],
 });
 
@@ -40,9 +44,13 @@ export function marketBets(signal, market) {
     const { orders, next } = await get(`/markets/${market}/orders`, { after, limit: PAGE_ROWS });
     return { rows: orders, next };
   }, (rows) =>
-    orderTable([["Bettor", (row) => [accountLink(row.account ?? 0), h("small", "", runnerName(row))]]], rows));
+    orderTable([["Bettor", (row) => [accountLink(row.account ?? 0), h("small", "", runnerName(row))]]], rows,
+      done));
+  function done() {
+    list.refresh();
+  }
   watch(signal, list.redraw);
-  return card("Bets, oldest first", list.element, button("Refresh", list.refresh));
+  return card("Bets, oldest first", list.element, voidSpanButton(Number(market), done), button("Refresh", done));
 }
 
 /**
@@ -61,9 +69,12 @@ function orderList(signal, account, loadMarkets) {
     isCut = pages.some((page) => page.next != null);
     return { rows: pages.flatMap((page) => page.orders), next };
   }, (rows) => [
-    orderTable([["Bet", (row) => h("a", { href: `#/operator/markets/${row.market}` }, legName(row))]], rows),
+    orderTable([["Bet", (row) => h("a", { href: `#/operator/markets/${row.market}` }, legName(row))]], rows, done),
     isCut && h("p", "note", `Only the first ${ORDERS_MAX} orders of a market are listed.`),
   ]);
+  function done() {
+    list.refresh();
+  }
   watch(signal, list.redraw);
   return list.element;
 }
@@ -87,7 +98,7 @@ export function accountBets(signal, account) {
   const views = {
     "Current orders": (shown) => orderList(shown, account, entered),
     "Settled orders": (shown) => orderList(shown, account, settled),
-    Tickets: (shown) => h("div", "pad", ticketList(shown, account, false)),
+    Tickets: (shown) => h("div", "pad", ticketList(shown, account, false, ticketButton)),
     "Final tickets": (shown) => h("div", "pad", ticketList(shown, account, true)),
   };
   let current = new AbortController();

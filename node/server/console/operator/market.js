@@ -6,6 +6,7 @@ import { dateTime, money, odds, percent, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
 import { may } from "../core/rights.js";
 import { offerCards } from "../sportsbook/offer.js";
+import { nonRunnerButton } from "../staff/corrections.js";
 import { checkboxes, parsePercent } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
@@ -132,8 +133,12 @@ function runnerTable(market, done) {
         badge([word(status), removed != null && ` at ${removed / 1000}%`], status === "WINNER" ? "good" : "")],
       ["Last price", ({ last_price }) => (last_price ? odds(last_price) : "–"), "num wide"],
       ["Matched", ({ matched }) => money(matched), "num wide"],
-      ["", (runner) => removable && runner.removed == null
-        && button("Remove", () => openRemoval(market, runner, done), { "aria-label": `Remove ${runner.name}` }), "num"],
+      ["", (runner) => [
+        removable && runner.removed == null
+          && button("Remove", () => openRemoval(market, runner, done), { "aria-label": `Remove ${runner.name}` }),
+        !market.finalised && market.non_runners !== "NONE" && (runner.removed != null || runner.status === "LOSER")
+          && nonRunnerButton(market.market, runner, done),
+      ], "num"],
     ],
   });
 }

@@ -31,15 +31,16 @@ export function ticketsScreen(root, signal, [final]) {
   root.append(sportsbookHeading(`/tickets${final ?? ""}`), ticketList(signal, "me", Boolean(final)));
 }
 
-/** @param {AbortSignal} signal @param {string} account @param {boolean} final */
-export function ticketList(signal, account, final) {
+/** @param {AbortSignal} signal @param {string} account @param {boolean} final
+ * @param {(ticket: Ticket) => Child} [action] */
+export function ticketList(signal, account, final, action) {
   const path = `/accounts/${account}/tickets`;
   const none = final ? "No ticket is final yet. A ticket moves here when its results can no longer be corrected."
     : "There are no open or recently settled tickets.";
   const list = pagedResource(signal, async (before) => {
     const { tickets, next } = await get(path, { final, before, limit: PAGE_TICKETS });
     return { rows: tickets, next };
-  }, (rows) => (rows.length ? h("div", "columns top", rows.map((ticket) => ticketCard(path, ticket)))
+  }, (rows) => (rows.length ? h("div", "columns top", rows.map((ticket) => ticketCard(path, ticket, action?.(ticket))))
     : h("div", "card", empty(none))));
   on(signal, ["connected", "post"], list.refresh);
   every(signal, POLL_MS, list.refresh);
@@ -59,14 +60,14 @@ async function saveReceipt(list, { ticket, settled }) {
   download(`ticket-${ticket}.json`, JSON.stringify({ proofs: [...proofs.values()], next: null }));
 }
 
-/** @param {string} list Its path. @param {Ticket} ticket */
-function ticketCard(list, ticket) {
+/** @param {string} list Its path. @param {Ticket} ticket @param {Child} action */
+function ticketCard(list, ticket, action) {
   const { status, paid } = ticket;
   return h("section", { class: "card ticket", "data-key": ticket.ticket },
     h("header", "", h("h2", "", systemName(ticket)),
       h("div", "row", h("small", "muted", `Ticket ${ticket.ticket} · ${dateTime(ticket.placed)}`),
         badge(word(status), status === "OPEN" ? "warn" : ""),
-        button("Receipt", () => saveReceipt(list, ticket).catch(toastError)))),
+        button("Receipt", () => saveReceipt(list, ticket).catch(toastError)), action)),
     h("ol", "legs", ticket.legs.map(legRow)),
     h("p", "row spread total",
       h("span", "", "Stake ", h("b", "", money(ticket.stake)),

@@ -2,13 +2,14 @@
 
 import { get, write } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { dateTime, money, word } from "../core/format.js";
+import { dateTime, messageOf, money, word } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { store } from "../core/store.js";
 import { openForm } from "../ui/dialog.js";
-import { button, card, heading, link, toast, toastError } from "../ui/parts.js";
+import { button, card, heading, link, notice, toast, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
+import { preview } from "./corrections.js";
 import { actorName, describe, gapWarning, readStaff, verdict } from "./deeds.js";
 
 const POLL_MS = 3000;
@@ -37,6 +38,7 @@ async function openDecision(verb, row, staff, done) {
     body: [
       h("div", "notice", describe(row, staff)),
       market && legend(market),
+      approves && row.correction && await preview(row.correction.fix).catch((error) => notice(messageOf(error), "bad")),
       h("p", "", "Proposed by ", actorName(row.proposer, staff), ".", approves && " It takes effect at once."),
     ],
     async submit(_, options) {

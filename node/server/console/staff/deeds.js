@@ -2,7 +2,7 @@
 
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { inUnits, money, word } from "../core/format.js";
+import { clock, dateTime, inUnits, money, word } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { badge, link, notice } from "../ui/parts.js";
 
@@ -14,7 +14,8 @@ const ACTIONS = {
   request_return: "Request return from self-exclusion", reopen_log: "Reopen ledger log",
   set_sportsbook: "Set the sportsbook's terms", set_offer: "Offer at fixed odds", end_offer: "End fixed-odds offer",
   set_odds: "Feed fixed odds", put_match: "Create match", score: "Report score",
-  feed_silent: "Suspend for a silent feed",
+  feed_silent: "Suspend for a silent feed", correct_factor: "Correct reduction factor",
+  late_non_runner: "Late non-runner", write_off: "Write off debt",
 };
 
 /**
@@ -48,6 +49,10 @@ function title({ action, amount }) {
 /** @param {Deed} deed */
 function detail({ action, detail: text }) {
   const id = action.endsWith("_case") && may("readCases") && /^case (\d+)$/.exec(text)?.[1];
+  const second = (/** @type {string} */ at) => `${dateTime(Number(at))}${clock(Number(at)).slice(5)}`;
+  if (action === "void_bets") {
+    return text.replace(/matched from (\d+) to (\d+)/, (_, from, to) => `matched ${second(from)} to ${second(to)}`);
+  }
   return id ? link(`Case ${id}`, `#/operator/cases/${id}`) : inUnits(text);
 }
 

@@ -11,6 +11,7 @@ import { button, card, heading, link, statusBadge } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { pendingApprovals } from "./approvals.js";
+import { heldDebts } from "./corrections.js";
 
 const POLL_MS = 10000;
 const OVERDUE_HOURS = 3;
@@ -51,6 +52,6 @@ export function inboxScreen(root, signal) {
       payments("Withdrawals to approve", "awaiting_approval"), payments("Requested payments", "requested"),
       payments("Withdrawals being sent", "sending"), pendingIdentities(signal),
     ],
-    may("readCases") && card("Open cases", cases, button("Refresh", showCases)),
+    may("readCases") && [card("Open cases", cases, button("Refresh", showCases)), heldDebts(signal)],
     card("Overdue for a result", resource(signal, loadOverdue, overdueTable, POLL_MS).element)));
 }

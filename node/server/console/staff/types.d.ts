@@ -46,6 +46,7 @@ interface Approval extends Outcome {
   proposed: number;
   due: number;
   runs_unopposed: boolean;
+  correction?: { fix: object };
 }
 
 interface Act extends Outcome {

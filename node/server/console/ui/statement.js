@@ -31,11 +31,12 @@ export async function allLines(account, range = {}) {
 }
 
 /** @param {ActivityLine} line @param {(price: number) => string} style */
-const bets = ({ bets, more_bets }, style) => [
+const bets = ({ bets, more_bets, note }, style) => [
   ...bets.map(({ event_name, market_name, runner_name, side, price, size }) => (size == null
     ? `${event_name}, ${market_name}: ${runner_name} at ${style(price)}`
     : `${word(side)} ${runner_name}, ${money(size)} at ${style(price)}`)),
   ...(more_bets ? [`${more_bets} more`] : []),
+  ...(note ? [note] : []),
 ];
 
 /** @param {ActivityLine[]} lines */

@@ -44,6 +44,7 @@ interface ActivityLine {
   ticket: number | null;
   bets: { event_name: string; market_name: string; runner_name: string; side: Side; price: number; size: number | null }[];
   more_bets: number;
+  note: string | null;
   event_name: string | null;
   market_name: string | null;
 }

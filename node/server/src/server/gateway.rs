@@ -130,6 +130,10 @@ impl Backend for Gateway {
         self.0.feed_counts()
     }
 
+    fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.0.correction_counts()
+    }
+
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         self.0.identities_pending()
     }

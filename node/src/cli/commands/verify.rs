@@ -104,6 +104,9 @@ fn receipt_text(proven: &[Proven], signers: &str) -> String {
                 show::price(order.price.into()),
                 order.matched
             ),
+            Record::Void { fill, correction } => {
+                format!("correction {correction} voided a fill of order {} over {}", fill.order, fill.size)
+            }
             Record::Fill(fill) => {
                 let (side, price) = (side_name(fill.side), show::price(fill.price.into()));
                 format!("fill of order {}: {side} {} on runner {} at {price}", fill.order, fill.size, fill.runner)

@@ -159,6 +159,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
         Command::Match { call, .. } => Some(cells.cell_of(kind::EVENT, call.event.0)),
         Command::Sportsbook(command) => sportsbook::cell_of(cells, command),
+        Command::Correct(correction) => correction.fix.cell(cells),
         Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }

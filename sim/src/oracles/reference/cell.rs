@@ -20,6 +20,7 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
 use super::{
+    corrections::Debts,
     filing::SEALS,
     lifecycle::Moves,
     lines,
@@ -96,6 +97,9 @@ pub enum Sent {
     CancelAll(AccountId, MarketId),
     CancelTakenIn(AccountId),
     Left(MarketId, AccountId),
+    /// With the correction's id.
+    Notice(MarketId, AccountId, u64),
+    Paid(MarketId, AccountId, i64),
 }
 
 /// What comes due. At one time, in this order.
@@ -159,6 +163,7 @@ pub struct Cell {
     pub rounding: i64,
     pub cross: i64,
     pub book: Book,
+    pub(super) debts: Debts,
     pub told: Vec<Told>,
     pub sent: Vec<(CellId, Sent)>,
     /// Wallets and markets that the entry has to do with.
@@ -200,6 +205,7 @@ impl Cell {
             rounding: 0,
             cross: 0,
             book: Book::default(),
+            debts: Debts::default(),
             told: vec![],
             sent: vec![],
             wallets_touched: vec![],
@@ -218,7 +224,9 @@ impl Cell {
 
     pub(super) fn market(&mut self, market: MarketId) -> Result<&mut Market, Refusal> {
         self.markets_touched.insert(market);
-        self.markets.get_mut(&market).ok_or(Refusal::UnknownMarket)
+        let market = self.markets.get_mut(&market).ok_or(Refusal::UnknownMarket)?;
+        market.now = self.stamp;
+        Ok(market)
     }
 
     /// Whether what the market has answered is forgotten or filed.
@@ -266,6 +274,7 @@ impl Cell {
                 Due::Review => self.review_step(self.step),
                 Due::Auction(market) => drop(self.live(market, Market::next_auction)),
             }
+            self.report_paid_debts();
         }
     }
 
@@ -291,12 +300,15 @@ impl Cell {
             Command::PutEvent { .. } | Command::UpdateMarket { .. } if self.format < CATALOGUE => {
                 Err(Refusal::WrongState)
             }
-            Command::CreateFirmMarket { .. } | Command::SetDelayRules { .. } | Command::Step
+            Command::CreateFirmMarket { .. } | Command::SetDelayRules { .. } | Command::Step | Command::Correct(_)
                 if self.format < SAFEGUARDS =>
             {
                 Err(Refusal::WrongState)
             }
             Command::Step => self.step_early(),
+            Command::Correct(correction) => {
+                self.once_by(command, None, &correction.reference, |cell| cell.correct(correction))
+            }
             Command::SetDelayRules { market, rules } => {
                 let market = self.market(*market)?;
                 match market.status {
@@ -657,6 +669,7 @@ impl Cell {
             self.redefine(id);
             self.told.push(Told::Settled(id, version));
             self.seal_later(id);
+            self.end_holds(id);
         } else {
             self.go_on_later(Due::Settlement(id));
         }
@@ -690,6 +703,11 @@ impl Cell {
         self.commission += moves.commission;
         self.rounding += moves.rounding;
         self.cross += moves.cross;
+        let collect = match collect {
+            _ if !moves.is_awaited => collect,
+            CollectKind::NonRunner => CollectKind::AwaitedMargin,
+            _ => CollectKind::AwaitedLoss,
+        };
         for (account, amount) in &moves.collects {
             let to = self.wallet_cell(*account);
             if to == self.id {
@@ -736,11 +754,15 @@ impl Cell {
     pub(super) fn charged(&mut self, market: MarketId, account: AccountId, amount: i64, kind: CollectKind) {
         let stamp = self.stamp;
         if let Ok(wallet) = self.wallet(account) {
+            let left = (amount - wallet.available).max(0);
             wallet.collect(amount);
-            if kind == CollectKind::NonRunner {
+            if matches!(kind, CollectKind::NonRunner | CollectKind::AwaitedMargin) {
                 wallet.moved(market, amount);
             }
             wallet.note(stamp, "collect", amount, Some(market), None);
+            if matches!(kind, CollectKind::AwaitedMargin | CollectKind::AwaitedLoss) {
+                self.open_debt(market, account, amount, left);
+            }
         }
     }
 

@@ -73,7 +73,9 @@ impl Market {
             Action::Replace(_) => false,
         };
         let mut own = self.waiting_of(instruction.account());
-        if kills && self.in_play && !self.rules.fill_or_kill {
+        if self.holds.contains_key(&instruction.account()) {
+            Some(Refusal::CorrectionUnpaid)
+        } else if kills && self.in_play && !self.rules.fill_or_kill {
             Some(Refusal::FillOrKillNotAllowed)
         } else {
             let is_cash_out = |instruction: &Instruction| matches!(instruction, Instruction::CashOut(_));

@@ -22,6 +22,8 @@ pub struct Moves {
     /// Account, what goes to its wallet, and how much less of its money is in the market.
     pub credits: Vec<(AccountId, i64, i64)>,
     pub collects: Vec<(AccountId, i64)>,
+    /// Whether gains are held until the collections are paid.
+    pub is_awaited: bool,
     /// What the house gets.
     pub commission: i64,
     pub rounding: i64,
@@ -163,6 +165,11 @@ impl Market {
         if self.non_runners == NonRunners::Covered {
             return Ok(self.release_all());
         }
+        Ok(Moves { collects: self.cover(), ..self.release_all() })
+    }
+
+    /// Raises every short margin. Returns what must be collected for that.
+    pub fn cover(&mut self) -> Vec<(AccountId, i64)> {
         let mut collects = vec![];
         let accounts: Vec<AccountId> = self.stakes.iter().map(|stake| stake.account).collect();
         for account in accounts {
@@ -175,7 +182,7 @@ impl Market {
                 collects.push((account, short));
             }
         }
-        Ok(Moves { collects, ..self.release_all() })
+        collects
     }
 
     // -- the result --
@@ -249,6 +256,7 @@ impl Market {
         let mut moves = Moves::default();
         let Some(first) = self.reached else { return (moves, true) };
         let end = self.stakes.len().min(first + accounts);
+        moves.is_awaited = !self.holds.is_empty();
         for at in first..end {
             let net = self.net(|runner| self.stakes[at].positions.get(&runner).copied().unwrap_or_default());
             let (rate, stake) = (self.definition.commission_bp, &mut self.stakes[at]);
@@ -256,10 +264,16 @@ impl Market {
             let (net_before, commission_before) = std::mem::replace(&mut stake.settled, (net, commission));
             let margin = std::mem::take(&mut stake.margin);
             let payout = margin + (net - commission) - (net_before - commission_before);
+            let hold = self.holds.get(&stake.account).copied().unwrap_or_default();
+            stake.margin = (payout - hold.unpaid).clamp(0, hold.gain);
             if payout < 0 {
                 moves.collects.push((stake.account, -payout));
-            } else if payout > 0 || margin > 0 {
-                moves.credits.push((stake.account, payout, margin));
+                if moves.is_awaited {
+                    self.holds.entry(stake.account).or_default().unpaid -= payout;
+                }
+            }
+            if payout > stake.margin || margin != stake.margin {
+                moves.credits.push((stake.account, (payout - stake.margin).max(0), margin - stake.margin));
             }
             self.clearing += net_before - net;
             moves.commission += commission - commission_before;
@@ -300,6 +314,9 @@ impl Market {
     pub fn finalise(&mut self, orders_stay: bool) -> Result<(), Refusal> {
         if self.version == 0 || self.reached.is_some() {
             return Err(Refusal::WrongState);
+        }
+        if !self.holds.is_empty() {
+            return Err(Refusal::CorrectionUnpaid);
         }
         if !self.finalised {
             self.finalised = true;

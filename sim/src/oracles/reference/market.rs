@@ -19,7 +19,13 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::{auction::Auctions, delay::Waiting, lines, rules::cost};
+use super::{
+    auction::Auctions,
+    corrections::{Hold, Set},
+    delay::Waiting,
+    lines,
+    rules::cost,
+};
 use crate::table::Table;
 
 /// Up to so many runners every set of winners is looked at; with more, the worst are picked.
@@ -46,6 +52,8 @@ pub struct Order {
     pub cancelled: i64,
     pub lapsed: i64,
     pub voided: bool,
+    /// Of `matched`, by corrections.
+    pub void_part: i64,
     pub placed: Stamp,
     pub reference: Reference,
     pub index: u16,
@@ -74,6 +82,11 @@ pub struct Fill {
     /// Places of the orders in their list.
     pub back: usize,
     pub lay: usize,
+    pub at: Stamp,
+    /// The price before any reduction, and the number of removals before the fill.
+    pub original: u32,
+    pub removals: usize,
+    pub set: Option<Set>,
 }
 
 /// Runner, side, size, price and persistence.
@@ -158,6 +171,9 @@ pub struct Market {
     pub held: BTreeMap<OrderKey, Held>,
     pub cancel_epochs: BTreeMap<AccountId, u64>,
     pub entered: BTreeSet<AccountId>,
+    pub holds: BTreeMap<AccountId, Hold>,
+    /// The time of the entry that last touched it.
+    pub now: Stamp,
 }
 
 impl Market {
@@ -199,6 +215,8 @@ impl Market {
             held: BTreeMap::new(),
             cancel_epochs: BTreeMap::new(),
             entered: BTreeSet::new(),
+            holds: BTreeMap::new(),
+            now: 0,
             definition,
         }
     }
@@ -284,12 +302,12 @@ impl Market {
             price: order.price,
             size: Minor(order.size),
             persistence: order.persistence,
-            matched: Minor(if void { 0 } else { order.matched }),
+            matched: Minor(if void { 0 } else { order.matched - order.void_part }),
             matched_value: if void { 0 } else { order.value },
             remaining: Minor(order.remaining()),
             cancelled: Minor(order.cancelled),
             lapsed: Minor(order.lapsed),
-            voided: Minor(if void { order.matched } else { 0 }),
+            voided: Minor(if void { order.matched } else { order.void_part }),
             placed: order.placed,
             reference: order.reference.clone(),
             index: order.index,

@@ -10,6 +10,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{
     cell::{NO_GAIN_BY_ROUNDING, NO_WAY_AROUND_ROUNDING},
+    corrections::Set,
     market::{Fill, HOUSE, Market, Order},
     rules::{liability, on_ladder},
 };
@@ -274,6 +275,7 @@ impl Market {
             cancelled: 0,
             lapsed: 0,
             voided: false,
+            void_part: 0,
             placed,
             reference: order.reference.clone(),
             index,
@@ -326,7 +328,10 @@ impl Market {
             self.tidy(at);
         }
         let (back, lay) = if self.orders[at].side == Side::Back { (at, other) } else { (other, at) };
-        let fill = Fill { runner: self.orders[at].runner, price, stake, back, lay };
+        let (runner, removals) = (self.orders[at].runner, self.removals.len());
+        let cross = (other == HOUSE).then_some(Set::Cross(self.orders.len() - 1));
+        let set = if self.is_reconciling() { Some(Set::Auction(runner)) } else { cross };
+        let fill = Fill { runner, price, stake, back, lay, at: self.now, original: price, removals, set };
         self.fills.push(fill);
         self.count(&fill, 1);
     }
@@ -377,7 +382,7 @@ impl Market {
 
     /// Takes an account's margin down to its exposure; what is released.
     pub fn release(&mut self, account: AccountId) -> i64 {
-        if self.stake(account).is_none() {
+        if self.stake(account).is_none() || self.holds.contains_key(&account) {
             return 0;
         }
         let exposure = self.exposure_with(account, &[], None);

@@ -57,6 +57,7 @@ impl Cell {
                 }
             }
             Message::CancelTakenIn { account } => self.cancel_taken_in(*account),
+            Message::Correction(message) => self.correction_message(message),
             Message::Marker { .. }
             | Message::Policy(_)
             | Message::Standing { .. }

@@ -19,6 +19,8 @@ pub struct Wallet {
     pub name: String,
     pub available: i64,
     pub owed: i64,
+    /// Debt that was paid, and is not yet counted towards the debts from corrections.
+    pub repaid: i64,
     pub cap: Option<i64>,
     pub discount: u32,
     /// How long it may go without being renewed, and when that ends.
@@ -62,6 +64,7 @@ impl Wallet {
     pub fn credit(&mut self, amount: i64) {
         let paid = amount.min(self.owed);
         self.owed -= paid;
+        self.repaid += paid;
         self.available += amount - paid;
     }
 

@@ -98,10 +98,14 @@ impl Cell {
     /// Tells each subscribing cell of a removal, result or finalisation. Must follow every transition of a market.
     pub(in crate::domain::cell) fn publish_outcome(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let Some((listing, market)) = self.sportsbook.listings.get(&id).zip(self.market(id)) else { return };
-        let (outcome, race) = (market.outcome(), market.race());
-        if outcome == listing.outcome && race.order == listing.supplement.order {
-            return;
+        if market.outcome() != listing.outcome || market.race().order != listing.supplement.order {
+            self.send_outcome(ctx, id);
         }
+    }
+
+    pub(in crate::domain::cell) fn send_outcome(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
+        let Some((listing, market)) = self.sportsbook.listings.get(&id).zip(self.market(id)) else { return };
+        let (outcome, race) = (market.outcome(), market.race());
         let subscribers = listing.subscribers.clone();
         if outcome.is_final {
             self.sportsbook.listings.remove(&id);

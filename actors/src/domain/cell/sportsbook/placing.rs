@@ -48,6 +48,7 @@ impl Cell {
             related: Vec::new(),
             refusal: None,
             is_at_risk: false,
+            void_legs: 0,
             booking: prices.as_ref().ok().filter(|_| has_booking).map(|prices| Booking::new(&request, prices)),
         };
         let checked = prices.and_then(|prices| {

@@ -54,7 +54,8 @@ impl Cell {
         let Some(before) = tickets.live.get(&id).filter(|live| live.is_accepted()) else { return Vec::new() };
         let mut live = before.clone();
         tickets.update_legs(&mut live);
-        let (is_news, due) = (live.ticket != before.ticket, live.ticket.due());
+        let (has_new_legs, due) = (live.ticket != before.ticket, live.ticket.due());
+        let payment = (live.ticket.status, live.ticket.paid);
         let is_final = live.ticket.legs.iter().flat_map(Leg::markets).all(|market| tickets.outcome(market).is_final);
 
         let mut released = Vec::new();
@@ -66,6 +67,8 @@ impl Cell {
         } else {
             self.correct_ticket(ctx, &mut live, due);
         }
+        // A correction has changed the legs before the review.
+        let is_news = has_new_legs || payment != (live.ticket.status, live.ticket.paid);
         if is_news {
             self.record_ticket(ctx.stamp, live.ticket.clone());
         }

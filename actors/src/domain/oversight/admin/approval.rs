@@ -9,7 +9,7 @@ use super::{ActOutcome, Actor, AdminCommand, Deed, Role};
 use crate::domain::{
     command::Command,
     listing::validation::{self, InvalidField},
-    oversight::login::UserName,
+    oversight::{corrections::Correction, login::UserName},
     types::{MarketId, Minor},
 };
 
@@ -99,6 +99,11 @@ impl Approval {
     /// The market whose result, correction or non-runner this is.
     pub(in crate::domain) fn decided_market(&self) -> Option<MarketId> {
         self.deed.market.filter(|_| !matches!(self.command, Command::Sportsbook(_)))
+    }
+
+    #[doc(hidden)]
+    pub fn correction(&self) -> Option<&Correction> {
+        if let Command::Correct(correction) = &self.command { Some(correction) } else { None }
     }
 
     /// The name of the service key that the command would make.

@@ -12,6 +12,7 @@ use crate::domain::{
         payments::{Flow, Handling, PaymentCommand, StaffStep},
     },
     oversight::{
+        corrections::{Bets, Correction, Fix},
         login::{Holder, LoginAction},
         protection::ProtectionChange,
     },
@@ -91,6 +92,7 @@ impl Deed {
             }
             Command::Finalise { market } => on("finalise", market),
             Command::Match { call, .. } => Self::of_match(call),
+            Command::Correct(correction) => Self::of_correction(correction),
             Command::Admin(command) => Self::of_admin(command, money),
             Command::Payment(command) => Self::of_payment(command)?,
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
@@ -114,6 +116,41 @@ impl Deed {
             | Command::OpenCase { .. }
             | Command::Decide(_) => return None,
         })
+    }
+
+    fn of_correction(Correction { fix, note, reference }: &Correction) -> Self {
+        let percent = |factor: u32| format!("{}.{:03} %", factor / 1_000, factor % 1_000);
+        let (action, mut detail) = match *fix {
+            Fix::VoidBets { bets: Bets { ref orders, account, span }, .. } => {
+                let orders = match orders[..] {
+                    [] => None,
+                    [order] => Some(format!("order {order}")),
+                    _ => Some(format!("{} orders", orders.len())),
+                };
+                let account = account.map(|account| format!("account {account}"));
+                let span = span.map(|(from, to)| format!("matched from {from} to {to}"));
+                ("void_bets", Vec::from_iter([orders, account, span].into_iter().flatten()).join(", "))
+            }
+            Fix::Factor { runner, factor, .. } => {
+                ("correct_factor", format!("runner {runner}, factor {}", percent(factor)))
+            }
+            Fix::NonRunner { runner, factor, .. } => {
+                ("late_non_runner", format!("runner {runner}, factor {}", percent(factor)))
+            }
+            Fix::VoidTicket { ticket, leg: None } => ("void_ticket", format!("ticket {ticket}")),
+            Fix::VoidTicket { ticket, leg: Some(leg) } => {
+                ("void_ticket", format!("ticket {ticket}, leg {}", u16::from(leg) + 1))
+            }
+            Fix::Reprice { ticket, leg, price } => (
+                "reprice_leg",
+                format!("ticket {ticket}, leg {}, price {}", u16::from(leg) + 1, Decimals::TWO.format(price)),
+            ),
+            Fix::WriteOff { account, market } => ("write_off", format!("account {account}, market {market}")),
+        };
+        if !note.is_empty() {
+            detail += &format!("; customers are told: {note}");
+        }
+        Self { market: fix.market(), ..Self::new(action).under(reference).with(detail) }
     }
 
     fn of_match(call: &MatchCall) -> Self {

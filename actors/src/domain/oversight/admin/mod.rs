@@ -34,6 +34,7 @@ pub use self::{
 pub(in crate::domain) use self::{restrictions::Direction, solo::Movement, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
+    corrections::{Corrected, Correction, CorrectionId, Debt, Preview},
     login::{Digest, Grant, Holder, UserName},
     person::{Gates, Identity},
 };
@@ -42,7 +43,7 @@ use crate::domain::{
     containers::paging::Paged,
     format,
     sportsbook::TicketId,
-    types::{AccountId, MarketId, Minor},
+    types::{AccountId, MarketId, Minor, Refusal},
 };
 
 /// The cell that holds the staff and the policy.
@@ -215,6 +216,13 @@ pub enum AdminRequest {
         actor: Actor,
         finding: Box<Finding>,
     },
+    /// Returns [`AdminOutcome::Done`].
+    #[doc(hidden)]
+    Correct {
+        actor: Actor,
+        reason: String,
+        correction: Box<Correction>,
+    },
 }
 
 impl AdminRequest {
@@ -225,6 +233,7 @@ impl AdminRequest {
             Self::Decide(decision) => decision.approval.cell(),
             Self::Read(cell, _) => *cell,
             Self::OpenCase { finding, .. } => finding.subject.cell(cells)?,
+            Self::Correct { correction, .. } => correction.fix.cell(cells)?,
         };
         (cell.0 < cells.count()).then_some(cell)
     }
@@ -249,6 +258,13 @@ pub enum AdminQuery {
     ServiceKeys,
     #[doc(hidden)]
     PendingIdentities,
+    #[doc(hidden)]
+    Preview(Box<Correction>),
+    /// Those with these ids, or without any, the latest.
+    #[doc(hidden)]
+    Corrections(Vec<CorrectionId>),
+    #[doc(hidden)]
+    Debts,
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -282,6 +298,12 @@ pub enum AdminOutcome {
     /// Since when each has waited.
     #[doc(hidden)]
     PendingIdentities(Vec<(Stamp, AccountId)>),
+    #[doc(hidden)]
+    Preview(Result<Preview, Refusal>),
+    #[doc(hidden)]
+    Corrections(Vec<Corrected>),
+    #[doc(hidden)]
+    Debts(Vec<Debt>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,7 +12,10 @@ use crate::domain::{
     containers::buckets::Buckets,
     format::OVERSIGHT_SAFEGUARDS,
     money::payments::PaymentNumber,
-    oversight::person::{Gate, People},
+    oversight::{
+        corrections::Corrections,
+        person::{Gate, People},
+    },
     types::{AccountId, EventId, Refusal},
 };
 
@@ -32,6 +35,7 @@ pub(in crate::domain) struct AdminState {
     /// The service keys that have changed each event or its markets.
     pub feeders: Buckets<EventId, Vec<StaffId>>,
     pub people: People,
+    pub corrections: Arc<Corrections>,
 }
 
 impl AdminState {
@@ -61,6 +65,7 @@ impl AdminState {
             && self.policy == Policy::default()
             && *self.heartbeats == Heartbeats::default()
             && self.people.is_empty()
+            && *self.corrections == Corrections::default()
     }
 
     pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
@@ -71,6 +76,7 @@ impl AdminState {
             .chain(self.accounts.chunks())
             .chain(safeguards.into_iter().map(|parts| plain::write(&parts, Vec::new())))
             .chain(safeguards.into_iter().flat_map(|_| self.feeders.chunks().chain(self.people.chunks())))
+            .chain(safeguards.into_iter().map(|_| plain::write(&*self.corrections, Vec::new())))
     }
 
     pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
@@ -78,12 +84,26 @@ impl AdminState {
         *bytes = rest;
         let (staff, approvals, acts) = (Arc::new(staff), Arc::new(approvals), Arc::new(acts));
         let accounts = Buckets::read(bytes)?;
-        let (mut solo, mut requesters, mut heartbeats, mut feeders, mut people) = Default::default();
+        let (mut solo, mut requesters, mut heartbeats, mut feeders, mut people, mut corrections) = Default::default();
         if format >= OVERSIGHT_SAFEGUARDS {
             ((solo, requesters, heartbeats), *bytes) = postcard::take_from_bytes(bytes)?;
             (feeders, people) = (Buckets::read(bytes)?, People::read(bytes)?);
+            (corrections, *bytes) = postcard::take_from_bytes(bytes)?;
         }
         let (solo, requesters, heartbeats) = (Arc::new(solo), Arc::new(requesters), Arc::new(heartbeats));
-        Ok(Self { policy, staff, approvals, acts, accounts, solo, requesters, heartbeats, feeders, people })
+        let corrections = Arc::new(corrections);
+        Ok(Self {
+            policy,
+            staff,
+            approvals,
+            acts,
+            accounts,
+            solo,
+            requesters,
+            heartbeats,
+            feeders,
+            people,
+            corrections,
+        })
     }
 }

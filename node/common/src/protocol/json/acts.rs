@@ -153,6 +153,9 @@ pub struct Approval {
     pub status: ActStatus,
     pub refusal: Option<String>,
     pub decider: Option<ActActor>,
+    /// If it is a correction: the body with which to preview it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub correction: Option<super::corrections::Correction>,
 }
 
 impl From<admin::Approval> for Approval {
@@ -161,6 +164,7 @@ impl From<admin::Approval> for Approval {
         Self {
             approval: approval.id.0,
             proposer: approval.proposer.into(),
+            correction: approval.correction().cloned().map(Into::into),
             user: approval.user().map(|user| user.as_str()).or(approval.key_name()).map(Into::into),
             reason: approval.reason,
             deed: approval.deed.into(),

@@ -81,6 +81,8 @@ pub enum EventContent {
     CashOut(CashOutEvent),
     /// A ticket when it is accepted, when its stake returns after a refusal, and when a leg's result changes.
     Ticket(Box<Ticket>),
+    /// One side of a match that a correction has voided.
+    Void { fill: FillEvent, correction: u64 },
 }
 
 mirror! {
@@ -192,6 +194,7 @@ impl From<Record> for EventContent {
                 ..Order::recorded(account, order, refs, lapse_reason)
             })),
             Record::Fill(fill) => Self::Fill(fill.into()),
+            Record::Void { fill, correction } => Self::Void { fill: fill.into(), correction },
             Record::Market(state) => Self::Market(Box::new((*state).into())),
             Record::Event(event) => Self::Event(Box::new((*event).into())),
             Record::Account { account, cap, discount_bp } => {

@@ -50,6 +50,8 @@ pub mod catalogue;
 pub mod changes;
 pub mod cleared;
 pub mod cluster;
+#[doc(hidden)]
+pub mod corrections;
 pub mod dev;
 pub mod encryption;
 pub mod events;

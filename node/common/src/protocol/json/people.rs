@@ -138,6 +138,9 @@ pub struct ActivityLine {
     /// The names of `market` and its event.
     pub event_name: Option<String>,
     pub market_name: Option<String>,
+    /// For a correction: what it means, and what staff have added.
+    #[serde(default)]
+    pub note: Option<String>,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]

@@ -154,7 +154,8 @@ impl Text for Record {
                 words!(leaf; order.0, account.0, market.0, runner.0, side_name(*side), price, size.0);
                 words!(leaf; reference.as_str(), index);
             }
-            Record::Fill(Fill { account, market, runner, position, order, side, price, size, taker, .. }) => {
+            Record::Fill(fill) | Record::Void { fill, .. } => {
+                let Fill { account, market, runner, position, order, side, price, size, taker, .. } = fill;
                 words!(leaf; order.0, account.0, market.0, runner.0, side_name(*side), price, size.0);
                 words!(leaf; position, if *taker { "taker" } else { "maker" });
             }
@@ -186,6 +187,7 @@ fn kind(record: &Record) -> &'static str {
         Record::Payment { .. } => "payment",
         Record::CashOut(_) => "cash_out",
         Record::Ticket(_) => "ticket",
+        Record::Void { .. } => "void",
     }
 }
 

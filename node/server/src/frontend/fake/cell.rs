@@ -45,6 +45,9 @@ pub fn admin(cell: &mut Cell, request: AdminRequest) -> Result<AdminOutcome, Api
         AdminRequest::Read(_, query) => return Ok(cell.query_admin(&query)),
         AdminRequest::Decide(decision) => Command::Decide(decision),
         AdminRequest::OpenCase { actor, finding } => Command::OpenCase { actor, finding },
+        AdminRequest::Correct { actor, reason, correction } => {
+            Command::By(Box::new(Attributed { actor, reason, command: Command::Correct(correction) }))
+        }
         AdminRequest::Change { actor, reason, command } => {
             Command::By(Box::new(Attributed { actor, reason, command: Command::Admin(command) }))
         }

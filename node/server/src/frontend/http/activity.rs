@@ -9,6 +9,7 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
+        corrections::{Correction, CorrectionId, Fix},
         paging::ROWS_MAX,
         sportsbook::TicketId,
         types::{AccountId, MarketId, OrderView, RunnerId, Side},
@@ -82,9 +83,38 @@ fn entry(kind: &str, is_of_ticket: bool) -> (&str, bool) {
     }
 }
 
+/// The title and text of a correction's line.
+fn announce(Correction { fix, note, .. }: &Correction) -> (&'static str, String) {
+    const MARKET: &str = "Any difference is collected at once, or paid when the other side has paid.";
+    const TICKET: &str = "Any difference in its return has its own line.";
+    let (title, what, then) = match *fix {
+        Fix::VoidBets { .. } => ("Bets voided", "Matched bets of yours no longer count.".into(), MARKET),
+        Fix::Factor { .. } => {
+            ("Odds corrected", "A non-runner's reduction factor was wrong, so your odds have changed.".into(), MARKET)
+        }
+        Fix::NonRunner { .. } => (
+            "Late non-runner",
+            "A runner did not run. Bets on it are void, and the others' odds reduced.".into(),
+            MARKET,
+        ),
+        Fix::VoidTicket { leg: None, .. } => ("Ticket voided", "The ticket returns its stake.".into(), TICKET),
+        Fix::VoidTicket { leg: Some(leg), .. } => {
+            ("Leg voided", format!("Leg {} of the ticket counts as odds of 1.", leg + 1), TICKET)
+        }
+        Fix::Reprice { leg, price, .. } => {
+            let what = format!("Leg {} of the ticket now has odds of {}.{:02}.", leg + 1, price / 100, price % 100);
+            ("Odds corrected", what, TICKET)
+        }
+        Fix::WriteOff { .. } => {
+            ("Debt written off", "A correction had left you with this debt.".into(), "It is waived.")
+        }
+    };
+    (title, format!("{note} {what} {then}").trim_start().into())
+}
+
 /// The orders that a market's line is about, each with the price and size to show. No line names its order, so a funding
 /// is taken to be for those that were placed nearest to it.
-fn bets_of<'a>(line: &StatementLine, orders: &'a [OrderView]) -> Vec<(&'a OrderView, u32, i64)> {
+fn bets_of<'a>(line: &StatementLine, fix: Option<&Fix>, orders: &'a [OrderView]) -> Vec<(&'a OrderView, u32, i64)> {
     let nearest = orders.iter().map(|order| order.placed).min_by_key(|placed| placed.abs_diff(line.at));
     let bet = |order: &'a OrderView| match &*line.kind {
         "fund" => {
@@ -92,6 +122,9 @@ fn bets_of<'a>(line: &StatementLine, orders: &'a [OrderView]) -> Vec<(&'a OrderV
             is_funded.then_some((order, order.price, order.size.0))
         }
         "release" | "return" => None,
+        _ if matches!(fix, Some(Fix::VoidBets { .. })) => {
+            order.voided.is_positive().then_some((order, order.price, order.voided.0))
+        }
         _ => Some((order, order.matched_value.checked_div(order.matched.0.into())? as u32, order.matched.0)),
     };
     orders.iter().filter_map(bet).collect()
@@ -170,13 +203,22 @@ impl Reader<'_, '_> {
         let StatementLine { number, at, ref kind, amount, available, owed, market, ref reference } = *line;
         // A customer can give a payment any reference.
         let is_of_bet = ["fund", "return", "settle", "correct", "collect"].contains(&&**kind);
-        let reference = reference.as_ref().filter(|_| is_of_bet && market.is_none());
-        let ticket = reference.and_then(|text| text.as_str().strip_prefix("ticket-")?.parse().ok());
+        let reference = reference.as_ref().filter(|_| is_of_bet);
+        let mut correction = None;
+        if let Some(id) = reference.and_then(CorrectionId::of_reference) {
+            self.look_ups += 1;
+            correction = self.context.corrected(id).await?.map(|made| made.correction);
+        }
+        let (fix, announced) = (correction.as_ref().map(|made| &made.fix), correction.as_ref().map(announce));
+        let ticket = match fix {
+            Some(Fix::VoidTicket { ticket, .. } | Fix::Reprice { ticket, .. }) => Some(ticket.0),
+            _ => reference.and_then(|text| text.as_str().strip_prefix("ticket-")?.parse().ok()),
+        };
         let (title, is_debit) = entry(kind, ticket.is_some());
         let (mut bets, mut more_bets, mut names) = (Vec::new(), 0, None);
         if let Some(market) = market {
             let orders = self.orders(market).await?;
-            let all = bets_of(line, &orders);
+            let all = bets_of(line, fix, &orders);
             more_bets = all.len().saturating_sub(BETS_MAX);
             for (order, price, size) in all.into_iter().take(BETS_MAX) {
                 bets.push(ActivityBet { size: Some(size), ..self.bet(market, order.runner, order.side, price).await? });
@@ -206,7 +248,8 @@ impl Reader<'_, '_> {
         Ok(ActivityLine {
             number,
             at,
-            entry: title.into(),
+            entry: announced.as_ref().map_or(title, |(title, _)| title).into(),
+            note: announced.map(|(_, text)| text),
             amount: if is_debit { -amount.0 } else { amount.0 },
             available: available.0,
             owed: owed.0,

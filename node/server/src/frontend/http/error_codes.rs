@@ -69,6 +69,20 @@ const EXECUTION: &[Refusal] = &[
     LossLimit,
     Excluded,
     NotVerified,
+    CorrectionUnpaid,
+];
+const CORRECTION: &[Refusal] = &[
+    UnknownMarket,
+    MarketFinal,
+    WrongState,
+    Reconciling,
+    InvalidRunner,
+    RunnerRemoved,
+    RemovalNotAllowed,
+    InvalidResult,
+    ReturnLimit,
+    NothingToCorrect,
+    CorrectionTooLarge,
 ];
 const EVENT: &[Refusal] = &[UnknownEvent, EventTooLarge];
 const OPENING: &[Refusal] =
@@ -172,7 +186,7 @@ const ROWS: &[Row] = &[
     ),
     ("resettle", &[SETTLEMENT, &[InvalidResult, FinishingOrderRequired, InvalidRunner]], &[HELD, APPROVAL]),
     ("void", &[SETTLEMENT], &[HELD, APPROVAL]),
-    ("finalise", &[MARKET, &[WrongState, ApprovalPending]], &[HELD]),
+    ("finalise", &[MARKET, &[WrongState, ApprovalPending, CorrectionUnpaid]], &[HELD]),
     ("remove_runner", &[MARKET, REMOVAL, PROPOSAL, &[MarketClosed, ReferenceReused]], &[APPROVAL]),
     ("update_market", &[MARKET, &[MarketClosed, InvalidRunner, InvalidDefinition, ReferenceReused]], &[]),
     ("browse_markets", &[], &[]),
@@ -268,6 +282,9 @@ const ROWS: &[Row] = &[
     ("approve", &[&[UnknownApproval, ApprovalDecided, OwnProposal]], &[FRESH]),
     ("reject", &[&[UnknownApproval, ApprovalDecided]], &[]),
     ("acts", &[], &[]),
+    ("corrections", &[], &[]),
+    ("preview_correction", &[CORRECTION], &[]),
+    ("correct", &[CORRECTION, PROPOSAL, &[ReferenceReused]], &[HELD, APPROVAL]),
     ("cases", &[], &[]),
     ("case", &[&[UnknownCase]], &[]),
     ("open_case", &[ACCOUNT, MARKET, &[TooManyCases]], &[]),

@@ -13,12 +13,15 @@ const KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Makes the key the request's reference. Requests that are safe to repeat without a reference ignore it.
 pub(super) fn apply(headers: &HeaderMap, input: &Input<'_>, request: &mut Request) -> Result<(), Problem> {
-    let Some(value) = headers.get(KEY) else { return Ok(()) };
     match request.spec().retry {
         Retry::Accumulates => return reject(headers, "a repeated `reduction` reduces the order again"),
         Retry::Idempotent | Retry::Overwrites => {}
     }
-    let Some(reference) = request.reference_mut() else { return Ok(()) };
+    request.reference_mut().map_or(Ok(()), |reference| set(headers, input, reference))
+}
+
+pub(super) fn set(headers: &HeaderMap, input: &Input<'_>, reference: &mut Reference) -> Result<(), Problem> {
+    let Some(value) = headers.get(KEY) else { return Ok(()) };
     if headers.get_all(KEY).iter().any(|other| other != value) {
         return Err(Problem::invalid("The request has different `Idempotency-Key` headers; send one."));
     }

@@ -40,6 +40,7 @@ mod call;
 mod cases;
 mod cluster;
 pub(super) mod console;
+mod corrections;
 mod cors;
 mod error_codes;
 mod forecast;

@@ -229,7 +229,7 @@ fn tag(path: &str) -> &'static str {
         Some("login" | "logout" | "me" | "registrations" | "site") => "login",
         Some("identities" | "account-lookups") => "accounts",
         Some("policy" | "approvals" | "acts" | "service-keys" | "feed-heartbeat") => "staff",
-        Some("matches") => "markets",
+        Some("matches" | "corrections" | "correction-previews") => "markets",
         Some("log") => "log",
         _ => "cluster",
     })

@@ -58,6 +58,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::SignIn(_)
         | Special::Admin(_)
         | Special::Cases(_)
+        | Special::Corrections(_)
         | Special::Site(_)
         | Special::Person(_)
         | Special::Payments(PaymentRoute::Providers | PaymentRoute::Currency | PaymentRoute::Webhook(_))

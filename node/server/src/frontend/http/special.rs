@@ -12,7 +12,7 @@ use stakehold_actors::{
 };
 
 use super::{
-    accept, admin, backup, call, cases, cluster, forecast, founding, idempotency,
+    accept, admin, backup, call, cases, cluster, corrections, forecast, founding, idempotency,
     input::Input,
     ledger_log, logins, members, openapi, payments, people, reads,
     reply::{Reply, authenticated},
@@ -126,6 +126,9 @@ impl Api {
             Special::SignIn(route) => Box::pin(sign_in::serve(self, route, context, &input, address)).await,
             Special::Admin(route) => Box::pin(admin::serve(route, authenticated(context)?, &input, request_id)).await,
             Special::Cases(route) => Box::pin(cases::serve(route, authenticated(context)?, &input, request_id)).await,
+            Special::Corrections(route) => {
+                Box::pin(corrections::serve(route, authenticated(context)?, &input, headers, request_id)).await
+            }
             Special::Payments(route) => Box::pin(payments::serve(self, route, &input, headers)).await,
             Special::Site(route) => Box::pin(site::serve(self, route, &input, Client { headers, address })).await,
             Special::Person(route) => {

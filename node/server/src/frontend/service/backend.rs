@@ -139,6 +139,12 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// In each local cell, the corrections so far and the debts that hold gains.
+    #[doc(hidden)]
+    fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        Vec::new()
+    }
+
     /// The identities that wait for a decision in each local cell.
     #[doc(hidden)]
     fn identities_pending(&self) -> Vec<(CellId, u64)> {

@@ -324,16 +324,24 @@ impl Collector for Counts {
         let integrity = self.backend.integrity_counts();
         let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
         let feeds = self.backend.feed_counts();
-        to.family("feed_expiries", "Heartbeats of service keys that expired", MetricType::Counter, None, &|encoder| {
-            for (cell, (_, count)) in &feeds {
-                let labels = [("cell", cell.to_string())];
-                encoder.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(count, None)?;
-            }
-            Ok(())
-        })?;
-        let armed = feeds.iter().map(|(cell, (armed, _))| (*cell, *armed)).collect();
+        let (armed, expiries): (_, Vec<_>) = feeds.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
+        let corrections = self.backend.correction_counts();
+        let (made, debts) = corrections.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
+        for (name, help, counts) in [
+            ("feed_expiries", "Heartbeats of service keys that expired", expiries),
+            ("corrections", "Corrections of bets, tickets and non-runners, and write-offs", made),
+        ] {
+            to.family(name, help, MetricType::Counter, None, &|encoder| {
+                for (cell, count) in &counts {
+                    let labels = [("cell", cell.to_string())];
+                    encoder.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(count, None)?;
+                }
+                Ok(())
+            })?;
+        }
         for (name, help, counts) in [
             ("identities_pending", "Identities that wait for staff or the provider", self.backend.identities_pending()),
+            ("correction_debts", "Debts from corrections that hold other accounts' gains", debts),
             ("feed_heartbeats", "Service keys whose heartbeat is armed", armed),
             ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),

@@ -36,6 +36,7 @@ mod caller;
 pub(super) mod cases;
 mod clients;
 mod context;
+pub(super) mod corrections;
 #[doc(hidden)]
 pub mod dev;
 mod effort;

@@ -194,7 +194,7 @@ impl Leader<'_> {
 fn concerns(stored: &[u8], id: OrderId) -> bool {
     match plain::read(stored) {
         Ok(Record::Order { order, .. }) => order.order == id,
-        Ok(Record::Fill(fill)) => fill.order == id,
+        Ok(Record::Fill(fill) | Record::Void { fill, .. }) => fill.order == id,
         _ => false,
     }
 }

@@ -3,7 +3,7 @@
 //! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`nodes`], [`events`], [`forecast`]: the commands.
 //! - [`sign_in`], [`factors`], [`sessions`], [`keys`], [`staff`], [`service_keys`], [`approvals`], [`acts`], [`standing`]: logins and
 //!   administration. [`secrets`]: reads passwords and codes.
-//! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
+//! - [`protection`], [`cases`], [`corrections`]: limits and exclusion; suspected fraud; putting bets right.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`matches`], [`fixtures`]: whole events and their scores; seasons.
@@ -27,6 +27,7 @@ mod cash_out;
 mod catalogue;
 mod cleared;
 mod cluster;
+mod corrections;
 mod dev_nodes;
 mod encryption;
 mod events;
@@ -106,7 +107,10 @@ const GROUPS: &groups::Groups = &[
     ("Markets", &["markets", "matches", "fixtures", "catalogue", "sportsbook", "hook"]),
     ("Accounts and money", &["accounts", "payments", "ledger"]),
     ("Logins", &["login", "logout", "whoami", "factors", "sessions", "keys"]),
-    ("Staff and oversight", &["staff", "service-keys", "policy", "approvals", "acts", "cases", "events", "log"]),
+    (
+        "Staff and oversight",
+        &["staff", "service-keys", "policy", "approvals", "acts", "cases", "corrections", "events", "log"],
+    ),
     ("Cluster", &["cluster", "nodes", "forecast"]),
 ];
 
@@ -238,6 +242,9 @@ pub enum CtlCommand {
     /// Cases of suspected fraud: review them, and end their holds.
     #[command(subcommand, visible_alias = "case")]
     Cases(cases::CasesCommand),
+    /// Void bets, amend tickets, correct non-runners, and write off the debts from that.
+    #[command(visible_alias = "correction")]
+    Corrections(corrections::CorrectionsArgs),
     /// Deposits and withdrawals: approve them, pay them, and reconcile with the provider.
     #[command(subcommand, visible_alias = "payment")]
     Payments(payments::PaymentsCommand),
@@ -381,6 +388,7 @@ impl<'a> Session<'a> {
             CtlCommand::Approvals(command) => approvals::run(self, command).await,
             CtlCommand::Acts(args) => acts::run(self, args).await,
             CtlCommand::Cases(command) => cases::run(self, command).await,
+            CtlCommand::Corrections(args) => corrections::run(self, args).await,
             CtlCommand::Log(command) => log::run(self, command).await,
             CtlCommand::Matches(command) => matches::run(self, command).await,
             CtlCommand::Fixtures(command) => fixtures::run(self, command).await,

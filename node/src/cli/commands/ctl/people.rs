@@ -182,7 +182,7 @@ fn words(line: &ActivityLine) -> [String; 3] {
         }
     };
     let more = (line.more_bets > 0).then(|| format!("{} more", line.more_bets));
-    let bets = Vec::from_iter(line.bets.iter().map(bet).chain(more)).join("; ");
+    let bets = Vec::from_iter(line.bets.iter().map(bet).chain(more).chain(line.note.clone())).join("; ");
     let ticket = line.ticket.map(|ticket| format!("Ticket {ticket}"));
     [line.event_name.clone().unwrap_or_default(), line.market_name.clone().or(ticket).unwrap_or_default(), bets]
 }

@@ -1,5 +1,6 @@
 //! What a restore has done, and what the operator must reconcile before resuming.
 
+use crate::protocol::json::corrections::Correction;
 use serde_json::{Value, json};
 use stakehold_actors::{
     domain::types::MarketResult,
@@ -98,6 +99,10 @@ fn act_json(LaterAct { at, reference, act, is_confirmed, .. }: &LaterAct) -> Val
         Act::Score { event, report } => {
             json!({"type": "score", "event": event, "half_time": report.half_time, "full_time": report.full_time})
         }
+        Act::BetCorrection(correction) => {
+            let Correction { fix, note, .. } = (**correction).clone().into();
+            json!({"type": "correct", "fix": fix, "note": note})
+        }
         Act::EventVoid { event } => json!({"type": "void_event", "event": event}),
         Act::NonRunner { market, runner, factor } => {
             json!({"type": "remove_runner", "market": market, "runner": runner, "factor": factor})
@@ -129,6 +134,7 @@ fn act_text(act: &LaterAct) -> String {
         Act::Settlement { market, .. } => format!("result of market {market}"),
         Act::Correction { market, .. } => format!("corrected result of market {market}"),
         Act::Score { event, report } => format!("score of event {event}: {report}"),
+        Act::BetCorrection(correction) => format!("correction {}", json!(Correction::from((**correction).clone()).fix)),
         Act::EventVoid { event } => format!("void of event {event}"),
         Act::NonRunner { market, runner, .. } => format!("non-runner {runner} in market {market}"),
     };

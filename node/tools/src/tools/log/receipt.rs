@@ -76,7 +76,7 @@ fn verify_proof(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Res
     }
     let (order, cell) = match &record {
         Record::Order { order, .. } => (order.order, order.order.cell()),
-        Record::Fill(fill) => (fill.order, fill.order.cell()),
+        Record::Fill(fill) | Record::Void { fill, .. } => (fill.order, fill.order.cell()),
         Record::Ticket(ticket) => (OrderId(ticket.ticket.0), ticket.ticket.cell()),
         _ => return Err("the leaf is neither an order nor a fill".into()),
     };

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     batch::BatchRefusal,
     sportsbook::{
-        Exposure, HouseTotals, Leg, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket, TicketId,
-        TicketRequest, TicketStatus,
+        Exposure, HouseTotals, Leg, LegResult, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket,
+        TicketId, TicketRequest, TicketStatus,
     },
     types::{MarketId, Minor, Reference, Refusal, RunnerId},
 };
@@ -38,6 +38,8 @@ pub struct Slip {
     /// From the taking of the stake to the refusal or the first decision.
     pub holds_stake: bool,
     pub booking: Option<Booking>,
+    /// By corrections.
+    void_legs: Vec<usize>,
 }
 
 impl Slip {
@@ -84,6 +86,9 @@ impl Slip {
             let terms = self.booking.as_ref().map(|booking| booking.terms[&at]);
             returns::deduct(leg, &self.earlier[&at], terms, &standing(leg.market));
             returns::judge(leg, standing);
+            if self.void_legs.contains(&at) {
+                (leg.win, leg.place) = (Some(LegResult::Void), leg.each_way.map(|_| LegResult::Void));
+            }
         }
         ticket
     }
@@ -165,8 +170,18 @@ impl Cell {
         let booking = prices.as_deref().ok().filter(|_| self.format >= SAFEGUARDS).map(Booking::new);
         let (good_until, is_held) =
             if booking.is_some() { (good_until.min(self.stamp + ANSWER_MS_MAX), false) } else { (good_until, is_held) };
-        let mut slip =
-            Slip { ticket, request, good_until, is_held, earlier, keys, refusal: None, holds_stake: false, booking };
+        let mut slip = Slip {
+            ticket,
+            request,
+            good_until,
+            is_held,
+            earlier,
+            keys,
+            refusal: None,
+            holds_stake: false,
+            booking,
+            void_legs: Vec::new(),
+        };
         let admitted = prices.and_then(|prices| {
             self.check_legs(&mut slip)?;
             self.check_funds(&slip.ticket)?;
@@ -381,6 +396,36 @@ impl Cell {
             }
         }
         self.release_legs(released);
+    }
+
+    /// Reprices a leg, or without a price voids one or all.
+    pub(in super::super) fn amend_ticket(
+        &mut self,
+        id: TicketId,
+        leg: Option<u8>,
+        price: Option<u32>,
+    ) -> Result<(), Refusal> {
+        let mut slip =
+            self.book.slips.get(&id).filter(|slip| slip.is_accepted()).ok_or(Refusal::NothingToCorrect)?.clone();
+        let mut legs =
+            Vec::from_iter((0..slip.ticket.legs.len()).filter(|at| leg.is_none_or(|leg| *at == usize::from(leg))));
+        legs.retain(|at| !slip.void_legs.contains(at) && price != Some(slip.ticket.legs[*at].price));
+        match (legs.first(), price) {
+            (None, _) => return Err(Refusal::NothingToCorrect),
+            (_, None) => slip.void_legs.extend(legs),
+            (Some(at), Some(price)) => {
+                slip.ticket.legs[*at].price = price;
+                slip.ticket.legs.iter_mut().for_each(|leg| leg.deduction = 0);
+                if !slip.assess(self.book.terms.max_return.max(slip.ticket.max_return)) {
+                    return Err(Refusal::ReturnLimit);
+                }
+            }
+        }
+        let correction = self.next_correction();
+        self.announce(slip.ticket.account, correction, None, 0);
+        self.book.store(slip);
+        self.review(&[id]);
+        Ok(())
     }
 
     // -- money --

@@ -90,6 +90,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "sportsbook/tickets.js",
     "staff/acts.js",
     "staff/approvals.js",
+    "staff/corrections.js",
     "staff/deeds.js",
     "staff/forms.js",
     "staff/inbox.js",

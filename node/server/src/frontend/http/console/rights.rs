@@ -16,6 +16,7 @@ use stakehold_actors::{
 use crate::frontend::service::{
     admin::ACT_READERS,
     cases::CASE_READERS,
+    corrections::CORRECTORS,
     login::credentials::{STAFF_LOGIN_READERS, SUPPORT},
 };
 
@@ -42,6 +43,7 @@ pub(super) fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("protect", &["operator", "account"], senders(protect)),
         ("relaxLimits", &["operator", "account"], Roles::NONE),
         ("readCases", OPERATOR, CASE_READERS),
+        ("correct", OPERATOR, CORRECTORS),
         ("readActs", OPERATOR, ACT_READERS),
         ("readStaffLogins", OPERATOR, STAFF_LOGIN_READERS),
         ("manageStaff", OPERATOR, AdminCommand::SetPolicy(Policy::default()).role().into_iter().collect()),

@@ -12,6 +12,7 @@ mod cash_out;
 mod catalogue;
 mod cleared;
 mod cluster;
+pub(super) mod corrections;
 mod dev;
 mod forecast;
 mod founding;
@@ -137,6 +138,8 @@ pub enum Special {
     Site(site::SiteRoute),
     #[doc(hidden)]
     Person(site::PersonRoute),
+    #[doc(hidden)]
+    Corrections(corrections::CorrectionRoute),
 }
 
 /// Name and description of a query parameter.
@@ -373,6 +376,9 @@ pub static ROUTES: &[Route] = &[
     cases::OPEN,
     cases::CONFIRM,
     cases::DISMISS,
+    corrections::LIST,
+    corrections::PREVIEW,
+    corrections::MAKE,
     protection::LIMITS,
     protection::SET_LIMIT,
     protection::CONFIRM_LIMITS,

@@ -151,6 +151,7 @@ pub(super) fn body(name: &str) -> Value {
             "country": "GB", "terms_version": "1", "deposit_limit": {"period": "DAY", "amount": 100},
         }),
         "confirm_registration" => json!({"link": "unknown", "password": "long enough"}),
+        "correct" | "preview_correction" => json!({"fix": {"kind": "void_bets", "market": 1, "orders": [1]}}),
         "find_account" => json!({"user": "bot"}),
         "ask_for_recovery" => json!({"email": "a@example.org"}),
         "set_roles" => json!({"roles": ["risk"]}),
@@ -208,6 +209,7 @@ async fn every_route_answers_as_the_document_says() {
             "withdraw" => 422,
             // The fake has no payment provider.
             "reconcile_payments" | "stripe_webhook" | "generic_webhook" => 409,
+            "correct" | "preview_correction" => 404,
             "remove_calendar_entry" => 404,
             // The fake has no ledger log.
             "receipt" | "ticket_receipt" | "log_status" | "reopen_log" => 404,

@@ -52,13 +52,16 @@ async fn a_feed_tells_proxies_not_to_buffer() {
 async fn the_idempotency_key_is_the_reference_wherever_the_document_says_so() {
     let served = served().await;
     let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
-    for route in ROUTES.iter().filter(|route| route.body.is_some()) {
+    for route in ROUTES.iter().filter(|route| route.body.is_some() && route.name != "preview_correction") {
         let path = super::sample_path(route);
         let mut body = contract::body(route.name);
         body.as_object_mut().unwrap().remove("reference");
-        ask_with(&served, "Idempotency-Key: k-1", route.method.as_str(), &path, &body.to_string()).await;
+        let answer = ask_with(&served, "Idempotency-Key: k-1", route.method.as_str(), &path, &body.to_string()).await;
         let calls = std::mem::take(&mut *served.fake.calls.lock().unwrap());
         let used = calls.iter().find_map(|call| Some(reference_of(&call.request)?.as_str()));
+        // A correction is no call, but its refusal names the reference.
+        let refused = (route.name == "correct").then(|| answer.json());
+        let used = refused.as_ref().map_or(used, |body| body["error"]["reference"].as_str());
         let parameters = &document["paths"][route.path][route.method.as_str().to_lowercase()]["parameters"];
         let documented = parameters.as_array().unwrap().iter().any(|p| p["name"] == "Idempotency-Key");
         assert_eq!(used, documented.then_some("k-1"), "{}", route.name);

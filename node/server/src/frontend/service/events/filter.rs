@@ -57,6 +57,7 @@ impl Filter {
         let record = match record {
             Record::Order { .. }
             | Record::Fill(_)
+            | Record::Void { .. }
             | Record::CashOut(_)
             | Record::Account { .. }
             | Record::Market(_)
@@ -88,7 +89,7 @@ pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
         | Record::Login { account, .. }
         | Record::Limit { account, .. }
         | Record::Payment { account, .. } => owners.push(*account),
-        Record::Fill(fill) => owners.push(fill.account),
+        Record::Fill(fill) | Record::Void { fill, .. } => owners.push(fill.account),
         Record::CashOut(record) => owners.push(record.account),
         Record::Ticket(ticket) => owners.push(ticket.account),
         Record::Post(postings) => owners.extend(postings.iter().filter_map(party)),

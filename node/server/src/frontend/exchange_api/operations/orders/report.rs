@@ -58,7 +58,7 @@ impl From<Refusal> for Failure {
             R::UnknownAccount => Cause::InvalidAccountState.into(),
             R::UnknownMarket => Cause::InvalidMarketId.into(),
             R::MarketNotOpen | R::MarketClosed | R::MarketFinal => Cause::MarketNotOpenForBetting.into(),
-            R::MarketSuspended | R::Reconciling => Cause::MarketSuspended.into(),
+            R::MarketSuspended | R::Reconciling | R::CorrectionUnpaid => Cause::MarketSuspended.into(),
             R::ReferenceReused => Cause::DuplicateTransaction.into(),
             R::Busy | R::Expired | R::WrongState => Cause::ServiceUnavailable.into(),
             R::InsufficientFunds => Self::Refused(Cause::InsufficientFunds, Flaw::InsufficientFunds),
@@ -96,6 +96,8 @@ impl From<Refusal> for Failure {
             | R::TooManyPayments
             | R::PaymentDecided
             | R::NotClaimant
+            | R::NothingToCorrect
+            | R::CorrectionTooLarge
             | R::CashOutPending
             | R::FinishingOrderRequired
             | R::MarketDecided

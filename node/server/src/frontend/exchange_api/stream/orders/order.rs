@@ -46,7 +46,7 @@ impl Order {
     /// when a non-runner has reduced their prices.
     pub fn updated(&self, view: &OrderView, facts: &OrderFacts, fills: &[Fill], at: u64) -> Option<Self> {
         let mut next = self.clone();
-        if is_older(view, &self.view) {
+        if progress(view) < progress(&self.view) {
             return Some(next);
         }
         for fill in fills.iter().filter(|fill| Some(fill.position) > self.last_fill) {
@@ -83,9 +83,7 @@ fn filled(order: &OrderView) -> Minor {
     order.matched + order.voided
 }
 
-/// Sizes only grow, and between fills the matched value only falls. The exception is the correction of a void market,
-/// after which the subscription reads the market again.
-fn is_older(one: &OrderView, other: &OrderView) -> bool {
-    let progress = |order: &OrderView| (filled(order), order.cancelled, order.lapsed, -order.matched_value);
-    progress(one) < progress(other)
+/// These sizes only grow. The matched value can also rise without a fill, when a reduction factor is corrected.
+fn progress(order: &OrderView) -> (Minor, Minor, Minor) {
+    (filled(order), order.cancelled, order.lapsed)
 }

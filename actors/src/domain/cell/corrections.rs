@@ -1,0 +1,172 @@
+//! Makes and previews [corrections](crate::domain::oversight::corrections), and tells the accounts concerned.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use stakehold_raft::{CellId, machine::Stamp};
+
+use super::{
+    Cell,
+    apply_context::{ApplyContext, max_lines},
+    lifecycle::Call,
+};
+use crate::domain::{
+    archive::statement::LineKind,
+    command::{Message, Verdict},
+    format,
+    market::{Changes, Market, Plan},
+    oversight::corrections::{
+        Corrected, Correction, CorrectionId, CorrectionMessage, Debt, Fix, Impact, LISTED_MAX, Preview,
+    },
+    records::Record,
+    retries::{content::content, references::Stored},
+    sportsbook::tickets::LiveTicket,
+    types::{AccountId, MarketId, Minor, Refusal},
+};
+
+/// A correction that can no longer be refused.
+pub(super) enum Checked {
+    Market(MarketId, Plan),
+    /// The ticket as it will be.
+    Ticket(Box<LiveTicket>),
+    WriteOff(Debt),
+}
+
+impl Cell {
+    pub(super) fn check_correction(&self, correction: &Correction) -> Result<Checked, Refusal> {
+        if self.format < format::CORRECTIONS {
+            return Err(Refusal::WrongState);
+        }
+        correction.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        Ok(match correction.fix {
+            Fix::VoidBets { market, .. } | Fix::Factor { market, .. } | Fix::NonRunner { market, .. } => {
+                let plan = self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(&correction.fix)?;
+                Checked::Market(market, plan)
+            }
+            Fix::VoidTicket { ticket, leg } => Checked::Ticket(self.amended_ticket(ticket, leg, None)?.into()),
+            Fix::Reprice { ticket, leg, price } => {
+                Checked::Ticket(self.amended_ticket(ticket, Some(leg), Some(price))?.into())
+            }
+            Fix::WriteOff { account, market } => Checked::WriteOff(
+                *self.admin.corrections.debts.get(&(account, market)).ok_or(Refusal::NothingToCorrect)?,
+            ),
+        })
+    }
+
+    pub(super) fn correct(&mut self, ctx: &mut ApplyContext<'_>, correction: &Correction) -> Result<Verdict, Refusal> {
+        if self.format < format::CORRECTIONS {
+            return Err(Refusal::WrongState);
+        }
+        self.operator_call(&correction.reference, content(&Call::Correct(correction)), |cell| {
+            let checked = cell.check_correction(correction)?;
+            let id = Arc::make_mut(&mut cell.admin.corrections).add(ctx.stamp, cell.head.id, correction.clone());
+            match checked {
+                Checked::Market(market, plan) => cell.correct_market(ctx, id, market, plan)?,
+                Checked::Ticket(live) => {
+                    cell.note_correction(ctx.stamp, live.ticket.account, id, None, Minor::ZERO);
+                    cell.replace_ticket(ctx, *live);
+                }
+                Checked::WriteOff(debt) => {
+                    cell.write_off(ctx, debt);
+                    cell.note_correction(ctx.stamp, debt.account, id, Some(debt.market), debt.left);
+                }
+            }
+            Ok(Stored::Done)
+        })
+    }
+
+    fn correct_market(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        correction: CorrectionId,
+        id: MarketId,
+        plan: Plan,
+    ) -> Result<(), Refusal> {
+        let market = self.market(id).ok_or(Refusal::UnknownMarket)?;
+        let (voided, outcome, race) = (market.voided_by(&plan), market.outcome(), market.race());
+        let mut parties: BTreeMap<CellId, Vec<AccountId>> = BTreeMap::new();
+        for account in market.parties_to(&plan) {
+            parties.entry(self.wallet_cell(account)).or_default().push(account);
+        }
+        for (cell, accounts) in parties.iter().flat_map(|(cell, all)| all.chunks(max_lines()).map(|some| (*cell, some)))
+        {
+            self.tell(ctx, cell, CorrectionMessage::Notice { market: id, correction, accounts: accounts.to_vec() });
+        }
+        for fill in voided {
+            self.record(ctx.stamp, &Record::Void { fill, correction: correction.0 });
+        }
+        let act = |market: &mut Market, changes: &mut Changes| {
+            market.correct(plan, changes);
+            Ok(())
+        };
+        if outcome.result.is_some() {
+            self.begin_payout(ctx, id, act)?;
+        } else {
+            self.transition(ctx, id, act)?;
+        }
+        // Another factor can change a leg's deduction, and leave the outcome's sum of them as it was.
+        if self.market(id).is_some_and(|market| market.outcome() == outcome && market.race() != race) {
+            self.send_outcome(ctx, id);
+        }
+        Ok(())
+    }
+
+    /// A message for this cell is applied at once.
+    pub(super) fn tell(&mut self, ctx: &mut ApplyContext<'_>, to: CellId, message: CorrectionMessage) {
+        if to == self.head.id {
+            self.correction_message(ctx, message);
+        } else {
+            self.send(ctx, to, Message::Correction(Box::new(message)));
+        }
+    }
+
+    pub(super) fn correction_message(&mut self, ctx: &mut ApplyContext<'_>, message: CorrectionMessage) {
+        match message {
+            CorrectionMessage::Notice { market, correction, accounts } => {
+                for account in accounts {
+                    self.note_correction(ctx.stamp, account, correction, Some(market), Minor::ZERO);
+                }
+            }
+            CorrectionMessage::Paid { market, lines } => self.release_holds(ctx, market, &lines),
+        }
+    }
+
+    fn note_correction(
+        &mut self,
+        at: Stamp,
+        account: AccountId,
+        id: CorrectionId,
+        of: Option<MarketId>,
+        amount: Minor,
+    ) {
+        self.wallets.change(account, |wallet| wallet.note(at, LineKind::Correct, amount, of, id.reference().as_ref()));
+    }
+
+    /// # Errors
+    /// The refusal that the correction would get.
+    #[doc(hidden)]
+    pub fn preview_correction(&self, correction: &Correction) -> Result<Preview, Refusal> {
+        let impact = match self.check_correction(correction)? {
+            Checked::Market(id, plan) => return Ok(self.market(id).ok_or(Refusal::UnknownMarket)?.preview(plan)),
+            Checked::Ticket(live) => self.impact_on_ticket(*live),
+            Checked::WriteOff(Debt { account, left, .. }) => {
+                Impact { account, least: left, most: left, collected: Minor::ZERO }
+            }
+        };
+        Ok(Preview { accounts: vec![impact], ..Preview::default() })
+    }
+
+    /// Those with these ids, or without any, the latest.
+    pub(super) fn corrections(&self, ids: &[CorrectionId]) -> Vec<Corrected> {
+        let made = &self.admin.corrections.made;
+        match ids {
+            [] => made.values().rev().take(LISTED_MAX).cloned().collect(),
+            ids => ids.iter().filter_map(|id| made.get(id)).cloned().collect(),
+        }
+    }
+
+    /// The number of corrections so far, and of the debts that hold gains.
+    #[doc(hidden)]
+    pub fn correction_counts(&self) -> (u64, u64) {
+        (self.admin.corrections.made.len() as u64, self.admin.corrections.debts.len() as u64)
+    }
+}

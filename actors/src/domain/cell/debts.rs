@@ -1,0 +1,82 @@
+//! Follows the debts that corrections create, and reports each to its market when it is paid or written off.
+
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+
+use stakehold_raft::CellId;
+
+use super::{
+    Cell,
+    apply_context::{ApplyContext, TRADING, TransferKinds},
+};
+use crate::domain::{
+    command::{CollectLine, CreditKind},
+    format,
+    money::ledger::Account,
+    oversight::corrections::{CorrectionMessage, Debt, LISTED_MAX},
+    types::{AccountId, MarketId, Minor},
+};
+
+impl Cell {
+    /// `left` is the part of the collection that the wallet could not pay.
+    pub(super) fn open_debt(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, line: &CollectLine, left: Minor) {
+        let account = line.account;
+        let new = Debt { account, market, since: ctx.stamp, collected: line.amount, left };
+        if left == Minor::ZERO {
+            return ctx.paid.push(new);
+        }
+        // The market's cell has that format, so every node knows it.
+        self.raise(format::CORRECTIONS, ctx.stamp);
+        let debts = &mut Arc::make_mut(&mut self.admin.corrections).debts;
+        let add = |old: &mut Debt| (old.collected, old.left) = (old.collected + new.collected, old.left + left);
+        debts.entry((account, market)).and_modify(add).or_insert(new);
+    }
+
+    /// Charges the rest of the debt to the house's commission.
+    pub(super) fn write_off(&mut self, ctx: &mut ApplyContext<'_>, debt: Debt) {
+        let split = self.wallets.change(debt.account, |wallet| wallet.credit(debt.left));
+        assert_eq!(split.map(|split| split.owed), Some(debt.left), "I2: a wallet owes its debts");
+        // This repays no other debt.
+        self.wallets.pop_repayment();
+        self.head.books.measured.commission -= i128::from(debt.left.0);
+        ctx.post(Account::Commission, Account::Owed(debt.account), debt.left);
+        Arc::make_mut(&mut self.admin.corrections).debts.remove(&(debt.account, debt.market));
+        ctx.paid.push(debt);
+    }
+
+    /// Ends every command, message and deadline. Gains that a market releases can pay further debts.
+    pub(super) fn report_paid_debts(&mut self, ctx: &mut ApplyContext<'_>) {
+        loop {
+            while let Some((account, amount)) = self.wallets.pop_repayment() {
+                if !self.admin.corrections.debts.is_empty() {
+                    ctx.paid.extend(Arc::make_mut(&mut self.admin.corrections).repay(account, amount));
+                }
+            }
+            if ctx.paid.is_empty() {
+                return;
+            }
+            let mut paid: BTreeMap<MarketId, Vec<(AccountId, Minor)>> = BTreeMap::new();
+            for debt in ctx.paid.drain(..) {
+                paid.entry(debt.market).or_default().push((debt.account, debt.collected));
+            }
+            for (market, lines) in paid {
+                let cell = CellId(market.cell().expect("the market has collected"));
+                self.tell(ctx, cell, CorrectionMessage::Paid { market, lines });
+            }
+        }
+    }
+
+    pub(super) fn release_holds(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId, paid: &[(AccountId, Minor)]) {
+        let Some(market) = self.market(id).filter(|market| market.is_holding()) else { return };
+        let credit = if market.settlement() == 0 { CreditKind::Release } else { CreditKind::Correction };
+        self.on_market(ctx, id, TransferKinds { credit, ..TRADING }, |market, out| market.release_holds(paid, out));
+    }
+
+    /// The largest first.
+    #[doc(hidden)]
+    pub fn debts(&self) -> Vec<Debt> {
+        let mut debts = Vec::from_iter(self.admin.corrections.debts.values().copied());
+        debts.sort_by_key(|debt| Reverse(debt.left));
+        debts.truncate(LISTED_MAX);
+        debts
+    }
+}

@@ -1,0 +1,66 @@
+//! Voids or reprices the legs of an accepted ticket. The usual review then pays or collects the difference.
+
+use crate::domain::{
+    cell::{Cell, apply_context::ApplyContext},
+    oversight::corrections::Impact,
+    sportsbook::{TicketId, tickets::LiveTicket},
+    types::{Minor, Refusal},
+};
+
+impl Cell {
+    /// The ticket with a leg at another price, or without a price, with one or all legs void.
+    pub(in crate::domain::cell) fn amended_ticket(
+        &self,
+        id: TicketId,
+        leg: Option<u8>,
+        price: Option<u32>,
+    ) -> Result<LiveTicket, Refusal> {
+        let old = self.sportsbook.tickets.live.get(&id).filter(|live| live.is_accepted());
+        let mut live = old.ok_or(Refusal::NothingToCorrect)?.clone();
+        let named = (0..live.ticket.legs.len()).filter(|at| leg.is_none_or(|leg| usize::from(leg) == *at));
+        let bits = named.fold(0, |bits, at| bits | 1 << at) & !live.void_legs;
+        if bits == 0 {
+            return Err(Refusal::NothingToCorrect);
+        }
+        let Some((leg, price)) = leg.zip(price) else {
+            live.void_legs |= bits;
+            return Ok(live);
+        };
+        let old_price = std::mem::replace(&mut live.ticket.legs[usize::from(leg)].price, price);
+        if price == old_price {
+            return Err(Refusal::NothingToCorrect);
+        }
+        if live.booking.is_some() {
+            // The greatest return is that without deductions. The review sets them again.
+            live.ticket.legs.iter_mut().for_each(|leg| leg.deduction = 0);
+            live.assess(self.house_terms().max_return.max(live.ticket.max_return))?;
+        } else if price > old_price {
+            // Without a booking, the greatest return also says what the markets have reserved, so it must stay.
+            return Err(Refusal::ReturnLimit);
+        }
+        Ok(live)
+    }
+
+    pub(in crate::domain::cell) fn replace_ticket(&mut self, ctx: &mut ApplyContext<'_>, mut live: LiveTicket) {
+        let id = live.ticket.ticket;
+        self.sportsbook.tickets.update_legs(&mut live);
+        if let Some(old) = self.sportsbook.tickets.live.get(&id).filter(|old| old.is_at_risk).cloned() {
+            self.sportsbook.count(&old, -1);
+            self.sportsbook.count(&live, 1);
+        }
+        self.record_ticket(ctx.stamp, live.ticket.clone());
+        self.sportsbook.tickets.live.insert(id, live);
+        self.review_tickets(ctx, &[id]);
+    }
+
+    pub(in crate::domain::cell) fn impact_on_ticket(&self, mut live: LiveTicket) -> Impact {
+        let tickets = &self.sportsbook.tickets;
+        let old = &tickets.live.get(&live.ticket.ticket).expect("it was amended").ticket;
+        tickets.update_legs(&mut live);
+        let [(old_least, old_most), (new_least, new_most)] =
+            [old, &live.ticket].map(|ticket| ticket.possible_returns());
+        let (at_worst, at_best) = (new_least - old_least, new_most - old_most);
+        let collected = (old.paid - live.ticket.due().unwrap_or(Minor::ZERO)).or_zero();
+        Impact { account: old.account, least: at_worst.min(at_best), most: at_worst.max(at_best), collected }
+    }
+}

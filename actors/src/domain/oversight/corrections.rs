@@ -1,0 +1,230 @@
+//! Corrections of bets, tickets and reduction factors, and the debts that they create (`docs/operations/corrections.md`).
+//!
+//! A market that collects money for a correction holds what the other accounts gain by it. Each wallet's cell tells the
+//! market when its part is paid, which is at once unless it became a [`Debt`].
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
+
+use crate::domain::{
+    listing::validation::{self, InvalidField},
+    sportsbook::{LEGS_MAX, PRICES, TicketId},
+    trading::settlement::WHOLE_FACTOR,
+    types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId},
+};
+
+pub const NOTE_CHARS_MAX: usize = 200;
+/// The orders that one correction can name, and the matches that it can void.
+pub const ORDERS_MAX: usize = 1_000;
+pub const MATCHES_MAX: usize = 20_000;
+/// The entries in a list of corrections or debts.
+pub const LISTED_MAX: usize = 200;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Correction {
+    pub fix: Fix,
+    /// What the customers concerned are told. May be empty.
+    pub note: String,
+    pub reference: Reference,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fix {
+    VoidBets {
+        market: MarketId,
+        bets: Bets,
+    },
+    /// Replaces the reduction factor of a removed runner.
+    Factor {
+        market: MarketId,
+        runner: RunnerId,
+        factor: u32,
+    },
+    /// Removes a runner after the result.
+    NonRunner {
+        market: MarketId,
+        runner: RunnerId,
+        factor: u32,
+    },
+    /// Without a leg, all of them.
+    VoidTicket {
+        ticket: TicketId,
+        leg: Option<u8>,
+    },
+    Reprice {
+        ticket: TicketId,
+        leg: u8,
+        price: u32,
+    },
+    /// The house pays what is left of a [`Debt`].
+    WriteOff {
+        account: AccountId,
+        market: MarketId,
+    },
+}
+
+/// The matches that meet all given conditions, each with the rest of its cross-match or auction.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bets {
+    /// Empty for any order.
+    pub orders: Vec<OrderId>,
+    pub account: Option<AccountId>,
+    /// The first and the last millisecond.
+    pub span: Option<(Stamp, Stamp)>,
+}
+
+impl Correction {
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        if !self.note.is_empty() {
+            validation::line("note", &self.note, NOTE_CHARS_MAX)?;
+        }
+        let leg = |leg: u8| validation::within("leg", usize::from(leg), 0..=LEGS_MAX - 1);
+        match self.fix {
+            Fix::VoidBets { bets: Bets { ref orders, span, .. }, .. } => {
+                validation::entries("orders", orders.len(), ORDERS_MAX)?;
+                let Some((from, to)) = span else {
+                    return validation::require(!orders.is_empty(), "orders", "or `from` and `to` must be given");
+                };
+                validation::time("to", Some(to))?;
+                validation::require(from <= to, "to", "must not be before `from`")
+            }
+            Fix::Factor { factor, .. } | Fix::NonRunner { factor, .. } => {
+                validation::within("factor", factor, 0..=WHOLE_FACTOR - 1)
+            }
+            Fix::VoidTicket { leg: given, .. } => given.into_iter().try_for_each(leg),
+            Fix::Reprice { leg: given, price, .. } => leg(given).and(validation::within("price", price, PRICES)),
+            Fix::WriteOff { .. } => Ok(()),
+        }
+    }
+}
+
+impl Fix {
+    /// The market whose bets it changes.
+    pub fn market(&self) -> Option<MarketId> {
+        match *self {
+            Self::VoidBets { market, .. } | Self::Factor { market, .. } | Self::NonRunner { market, .. } => {
+                Some(market)
+            }
+            Self::VoidTicket { .. } | Self::Reprice { .. } | Self::WriteOff { .. } => None,
+        }
+    }
+
+    /// `None` if the id is impossible in this cluster.
+    pub fn cell(&self, cells: Cells) -> Option<CellId> {
+        let cell = match *self {
+            Self::VoidBets { market, .. } | Self::Factor { market, .. } | Self::NonRunner { market, .. } => {
+                market.cell()
+            }
+            Self::VoidTicket { ticket, .. } | Self::Reprice { ticket, .. } => ticket.cell(),
+            Self::WriteOff { account, .. } => Some(cells.cell_of(kind::ACCOUNT, account.0).0),
+        };
+        cell.filter(|cell| *cell < cells.count()).map(CellId)
+    }
+}
+
+/// `time * 1024 + cell`, so that any node can tell the cell, and a restore repeats no id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct CorrectionId(pub u64);
+
+impl CorrectionId {
+    const STRIDE: u64 = 1024;
+    const PREFIX: &str = "correction-";
+
+    pub fn cell(self) -> CellId {
+        CellId((self.0 % Self::STRIDE) as u16)
+    }
+
+    /// The reference of its line in a statement.
+    pub(in crate::domain) fn reference(self) -> Option<Reference> {
+        Reference::new(&format!("{}{self}", Self::PREFIX)).ok()
+    }
+
+    pub fn of_reference(reference: &Reference) -> Option<Self> {
+        reference.as_str().strip_prefix(Self::PREFIX)?.parse().ok().map(Self)
+    }
+}
+
+impl fmt::Display for CorrectionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// A correction that has been made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Corrected {
+    pub id: CorrectionId,
+    pub at: Stamp,
+    pub correction: Correction,
+}
+
+/// What a correction would do now.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Preview {
+    /// The matches that become void or get another price, and their backers' stakes.
+    pub matches: u64,
+    pub stake: Minor,
+    pub accounts: Vec<Impact>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Impact {
+    pub account: AccountId,
+    /// The account's gain in the worst and in the best result. They are equal once the result is known.
+    pub least: Minor,
+    pub most: Minor,
+    /// What its wallet must pay now.
+    pub collected: Minor,
+}
+
+/// Money that a market has collected for a correction, and that the wallet has not paid in full.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Debt {
+    pub account: AccountId,
+    pub market: MarketId,
+    pub since: Stamp,
+    pub collected: Minor,
+    pub left: Minor,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CorrectionMessage {
+    /// Market to wallets: these accounts get the correction's line in their statements.
+    Notice { market: MarketId, correction: CorrectionId, accounts: Vec<AccountId> },
+    /// Wallets to market: these collections are paid or written off.
+    Paid { market: MarketId, lines: Vec<(AccountId, Minor)> },
+}
+
+/// A cell's corrections, and the debts of its wallets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::domain) struct Corrections {
+    pub made: BTreeMap<CorrectionId, Corrected>,
+    /// An account's debts here add up to no more than its wallet owes.
+    pub debts: BTreeMap<(AccountId, MarketId), Debt>,
+}
+
+impl Corrections {
+    pub fn add(&mut self, at: Stamp, cell: CellId, correction: Correction) -> CorrectionId {
+        let next = self.made.last_key_value().map_or(0, |(last, _)| last.0 / CorrectionId::STRIDE + 1);
+        let id = CorrectionId(at.min(validation::TIME_MAX).max(next) * CorrectionId::STRIDE + u64::from(cell.0));
+        self.made.insert(id, Corrected { id, at, correction });
+        id
+    }
+
+    /// Counts a repayment towards the account's debts here before any other. Returns those that are now paid.
+    pub fn repay(&mut self, account: AccountId, mut amount: Minor) -> Vec<Debt> {
+        let own = (account, MarketId(0))..=(account, MarketId(u64::MAX));
+        let paid = self.debts.extract_if(own, |_, debt| {
+            let part = amount.min(debt.left);
+            amount -= part;
+            debt.left -= part;
+            debt.left == Minor::ZERO
+        });
+        paid.map(|(_, debt)| debt).collect()
+    }
+}

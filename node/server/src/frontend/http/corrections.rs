@@ -1,0 +1,41 @@
+//! Handlers for corrections.
+
+use hyper::HeaderMap;
+use stakehold_actors::api::ApiError;
+
+use super::{call, idempotency, input::Input, reply::Reply, routes::corrections::CorrectionRoute};
+use crate::{
+    frontend::service::{CallError, RequestContext},
+    protocol::{
+        json::{Empty, corrections::Correction},
+        problem::Problem,
+    },
+};
+
+pub(super) async fn serve(
+    route: CorrectionRoute,
+    context: &mut RequestContext<'_>,
+    input: &Input<'_>,
+    headers: &HeaderMap,
+    request_id: &str,
+) -> Result<Reply, Problem> {
+    let body = || {
+        let mut correction = input.json::<Correction>()?.parse(input.reference(None)).map_err(Problem::invalid)?;
+        idempotency::set(headers, input, &mut correction.reference).map(|()| correction)
+    };
+    match route {
+        CorrectionRoute::List => Ok(Reply::json(200, &context.corrections().await?)),
+        CorrectionRoute::Preview => Ok(Reply::json(200, &context.preview(body()?).await?)),
+        CorrectionRoute::Make => {
+            let correction = body()?;
+            let reference = Some(correction.reference.clone());
+            match context.correct(correction).await {
+                Ok(()) => Ok(Reply::json(200, &Empty {})),
+                Err(CallError::Api(ApiError::ApprovalRequired { approval })) => {
+                    Ok(call::approval_required(approval, reference, request_id))
+                }
+                Err(error) => Err(Problem::from(error).with_reference(reference)),
+            }
+        }
+    }
+}

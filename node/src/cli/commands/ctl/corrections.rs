@@ -1,0 +1,180 @@
+//! `ctl corrections`.
+
+use clap::{Args, Subcommand};
+use hyper::Method;
+use serde_json::json;
+use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId};
+
+use super::{Output, Session, acts::INCOMPLETE, parse, show};
+use crate::{
+    client::ClientError,
+    protocol::json::{
+        Empty,
+        acts::Approvals,
+        corrections::{Correction, CorrectionPreview, Corrections, Fix},
+    },
+};
+
+#[derive(Debug, Args)]
+pub struct CorrectionsArgs {
+    #[command(subcommand)]
+    command: CorrectionsCommand,
+    /// Only show who would gain, lose or owe.
+    #[arg(long, global = true)]
+    dry_run: bool,
+    /// What the customers concerned read in their statements.
+    #[arg(long, global = true)]
+    note: Option<String>,
+    /// Idempotency key: a retry with the same reference takes effect only once.
+    #[arg(long, global = true, value_parser = parse::reference)]
+    reference: Option<Reference>,
+}
+
+#[derive(Debug, Subcommand)]
+enum CorrectionsCommand {
+    /// List the latest corrections, and the debts that hold their gains.
+    List,
+    /// Void the matches of some orders, or those of a span of time.
+    #[command(after_help = "Example:\n  stakehold ctl corrections void-bets 100000001 --order 1099511627777 --dry-run")]
+    VoidBets {
+        /// The market's number.
+        #[arg(value_parser = parse::market)]
+        market: MarketId,
+        /// Only matches of these orders, with commas.
+        #[arg(long, value_delimiter = ',', value_parser = parse::order, required_unless_present = "from")]
+        order: Vec<OrderId>,
+        /// Only matches of this account.
+        #[arg(long, value_parser = parse::account)]
+        account: Option<AccountId>,
+        /// Only matches from this time on.
+        #[arg(long, value_name = "TIME", value_parser = parse::bound, requires = "to")]
+        from: Option<u64>,
+        /// Only matches up to and at this time.
+        #[arg(long, value_name = "TIME", value_parser = parse::bound, requires = "from")]
+        to: Option<u64>,
+    },
+    /// Replace the reduction factor of a removed runner.
+    Factor(Removal),
+    /// Remove a runner after the result.
+    NonRunner(Removal),
+    /// Void a ticket, or one of its legs.
+    VoidTicket {
+        /// The ticket's number.
+        #[arg(value_parser = parse::id)]
+        ticket: u64,
+        /// The leg, counted from 1.
+        #[arg(long, value_parser = leg)]
+        leg: Option<u8>,
+    },
+    /// Give a ticket's leg another price.
+    Reprice {
+        /// The ticket's number.
+        #[arg(value_parser = parse::id)]
+        ticket: u64,
+        /// The leg, counted from 1.
+        #[arg(long, value_parser = leg)]
+        leg: u8,
+        /// The right odds, such as 2.75.
+        #[arg(long, value_parser = parse::price)]
+        price: u32,
+    },
+    /// Write off the debt that corrections in a market have left an account with.
+    WriteOff {
+        /// The account's number.
+        #[arg(value_parser = parse::account)]
+        account: AccountId,
+        /// The market's number.
+        #[arg(long, value_parser = parse::market)]
+        market: MarketId,
+    },
+    /// Show who would gain, lose or owe by a correction that waits for approval.
+    Preview {
+        /// The proposal's number.
+        #[arg(value_parser = parse::id)]
+        approval: u64,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Removal {
+    /// The market's number.
+    #[arg(value_parser = parse::market)]
+    market: MarketId,
+    /// The runner's number in this market.
+    #[arg(value_parser = parse::runner)]
+    runner: RunnerId,
+    /// The right reduction factor, such as 16.2.
+    #[arg(long, value_name = "PER CENT", value_parser = parse::thousandths)]
+    factor: u32,
+}
+
+fn leg(text: &str) -> Result<u8, &'static str> {
+    text.trim().parse::<u8>().ok().and_then(|leg| leg.checked_sub(1)).ok_or("give the leg's number, from 1")
+}
+
+pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output, ClientError> {
+    use CorrectionsCommand as C;
+    let CorrectionsArgs { command, mut dry_run, note, reference } = args;
+    let fix = match command {
+        C::List => return Ok(list(&session.client.get("/v1/corrections").await?)),
+        C::VoidBets { market, order, account, from, to } => {
+            let (orders, account) = (order.iter().map(|order| order.0).collect(), account.map(|account| account.0));
+            Fix::VoidBets { market: market.0, orders, account, from, to }
+        }
+        C::Factor(Removal { market, runner, factor }) => Fix::Factor { market: market.0, runner: runner.0, factor },
+        C::NonRunner(Removal { market, runner, factor }) => {
+            Fix::NonRunner { market: market.0, runner: runner.0, factor }
+        }
+        C::VoidTicket { ticket, leg } => Fix::VoidTicket { ticket, leg },
+        C::Reprice { ticket, leg, price } => Fix::Reprice { ticket, leg, price },
+        C::WriteOff { account, market } => Fix::WriteOff { account: account.0, market: market.0 },
+        C::Preview { approval } => {
+            dry_run = true;
+            let waiting: Approvals = session.client.get("/v1/approvals?limit=1000").await?;
+            let found = waiting.approvals.into_iter().find(|row| row.approval == approval);
+            let missing = || ClientError::Setup(format!("No correction waits as proposal {approval}."));
+            found.and_then(|row| row.correction).ok_or_else(missing)?.fix
+        }
+    };
+    let body = Correction { fix, note, reference: Some(session.reference(reference)) };
+    if dry_run {
+        let preview = session.client.json(Method::POST, "/v1/correction-previews", Some(body)).await?;
+        return Ok(Output::with_body(describe(&preview), &preview));
+    }
+    let done: Empty = session.writer().json(Method::POST, "/v1/corrections", Some(body)).await?;
+    Ok(Output::with_body("Corrected. `stakehold ctl corrections list` shows any debt that holds gains.".into(), &done))
+}
+
+fn describe(preview: &CorrectionPreview) -> String {
+    let columns = ["Account", "Gains at least", "Gains at most", "Pays now", "Would owe"];
+    let mut table = show::table(&columns, &columns);
+    for row in &preview.accounts {
+        let amounts = [row.least, row.most, row.collected, row.would_owe].map(|amount| Minor(amount).to_string());
+        table.add_row([row.account.to_string()].into_iter().chain(amounts));
+    }
+    let facts = show::known([
+        ("Matches", (preview.matches > 0).then(|| format!("{}, over {}", preview.matches, Minor(preview.stake)))),
+        ("Further accounts", (preview.more_accounts > 0).then(|| preview.more_accounts.to_string())),
+        ("New debt", Some(Minor(preview.would_owe).to_string())),
+    ]);
+    format!("{}\n\n{}", show::rows(&table, "accounts"), show::facts(&facts))
+}
+
+fn list(found: &Corrections) -> Output {
+    let mut made = show::table(&["Correction", "Time", "Fix", "Note"], &["Correction"]);
+    for row in &found.corrections {
+        let (fix, note) = (json!(row.fix), show::name(row.note.as_deref().unwrap_or_default()));
+        let fields = fix.as_object().into_iter().flatten().filter(|(name, value)| *name != "kind" && !value.is_null());
+        let fields = String::from_iter(fields.map(|(name, value)| format!(", {name} {value}")));
+        let kind = fix["kind"].as_str().unwrap_or_default();
+        made.add_row([row.correction.to_string(), show::time(row.at), format!("{kind}{fields}"), note]);
+    }
+    let mut debts = show::table(&["Account", "Market", "Since", "Owes"], &["Account", "Market", "Owes"]);
+    for debt in &found.debts {
+        let (account, market) = (debt.account.to_string(), debt.market.to_string());
+        debts.add_row([account, market, show::time(debt.since), Minor(debt.amount).to_string()]);
+    }
+    let warning = if found.complete { "" } else { INCOMPLETE };
+    let text = format!("{}\n\n{}{warning}", show::rows(&made, "corrections"), show::rows(&debts, "debts"));
+    Output::with_body(text, found)
+}

@@ -1,0 +1,152 @@
+"""Corrections as staff make them, in `dev` under four eyes."""
+
+import json
+import subprocess
+import time
+
+import pytest
+from playwright.sync_api import expect
+
+from exchange import program, wait_for
+from screens import act, button, go, rows, submit
+
+
+@pytest.fixture(scope="module")
+def staff(dev):
+    people = [dev.new_staff(user, "admin", "risk") for user in ("analyst", "checker")]
+    dev.call("PUT", "/policy", json=dev.get("/policy") | {"four_eyes": True})
+    return people
+
+
+def trade(dev, layer, backer, market, price, size=1_000, runner=1):
+    dev.bet(layer, market, "LAY", price, size, runner)
+    return dev.bet(backer, market, "BACK", price, size, runner)["order"]
+
+
+def wallet(dev, account):
+    view = dev.get(f"/accounts/{account.id}")
+    return view["available"], view["in_markets"], view["owed"]
+
+
+def ctl(dev, who, *words):
+    words = ["ctl", "--url", dev.urls[1], *words]
+    process = program(*words, token=who.token, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return process.communicate(timeout=60)[0].decode()
+
+
+def propose(page, note=""):
+    expect(page.get_by_label("Note to customers")).to_be_visible()
+    expect(page.get_by_role("dialog")).to_have_count(1)
+    submit(page, "Correct", {"Note to customers": note, "Reason": "Checked"})
+    button(page.get_by_role("dialog", name="Waiting for approval"), "Done").click()
+
+
+def approve(dev, session):
+    (waiting,) = dev.get("/approvals")["approvals"]
+    assert session.post(f"/approvals/{waiting['approval']}/approve")["status"] == "DONE"
+
+
+def test_a_late_bettor_raises_a_case_and_two_people_void_the_bets(dev, staff, visit, inspect):
+    maker, crowd, late = (dev.new_account(funds=900_000) for _ in range(3))
+    market = dev.new_market([f"Dog {number}" for number in range(1, 31)], event_name="Late race")
+    dev.post(f"/markets/{market}/in-play", bet_delay_s=0)
+    dev.post(f"/markets/{market}/open")
+    informed, others = range(1, 7), range(7, 31)
+    for runner in others:
+        trade(dev, maker, crowd, market, 500, 200, runner)
+    for runner in informed:
+        trade(dev, maker, late, market, 500, runner=runner)
+        trade(dev, maker, crowd, market, 400, 200, runner)
+    # The watcher marks a bet at the first price after eight seconds.
+    time.sleep(8.5)
+    for runner in [*others, *informed]:
+        trade(dev, maker, crowd, market, 400 if runner in informed else 500, 200, runner)
+    wait_for(lambda: any(case["rule"] == "late_betting" for case in dev.get("/cases", account=late.id)["cases"]))
+
+    first = visit(dev, "/operator/inbox", staff[0])
+    first.get_by_role("link", name="Late betting").click()
+    expect(rows(first, "Cited bets").first).to_contain_text("Back 10.00 at 5.00")
+    cited = rows(first, "Cited bets").count()
+    first.get_by_role("button", name="Void the cited bets").click()
+    expect(first.get_by_role("dialog")).to_contain_text(f"{cited} matched bets over {cited}0.00")
+    inspect(first, "correction-preview")
+    propose(first, "Matched <b>after</b> the lead changed.")
+    assert dev.get(f"/markets/{market}")["status"] == "SUSPENDED"
+    assert wallet(dev, late) == (894_000, 6_000, 0)
+
+    second = visit(dev, "/operator/inbox", staff[1])
+    button(second, "Approve").click()
+    expect(rows(second, "Preview").filter(has_text=f"Account {late.id}")).to_have_count(1)
+    submit(second, "Approve")
+    wait_for(lambda: wallet(dev, late) == (894_000 + cited * 1_000, 6_000 - cited * 1_000, 0))
+
+    own = visit(dev, "/account", late)
+    line = rows(own, "Statement").filter(has_text="Bets voided")
+    for text in "Late race", "Back Dog 1, 10.00 at 5.00", "Matched <b>after</b> the lead changed.":
+        expect(line).to_contain_text(text)
+    inspect(own, "correction-statement")
+    assert dev.get("/audit")["conserved"]
+
+
+def test_a_debt_holds_the_gain_until_it_is_written_off(dev, staff, visit, inspect):
+    layer, third, hedger = dev.new_account(), dev.new_account(), dev.new_account(funds=1_000)
+    market = dev.new_market(non_runners="NONE", commission_bp=0)
+    back = trade(dev, layer, hedger, market, 1_000)
+    dev.bet(third, market, "BACK", 1_000, 1_000)
+    dev.bet(hedger, market, "LAY", 1_000, 1_000)
+    dev.post(f"/markets/{market}/settle", winners=[1])
+    wait_for(lambda: wallet(dev, third)[1] == 0)
+    preview = ctl(dev, staff[0], "--json", "corrections", "void-bets", market, "--order", back, "--dry-run")
+    assert [(row["least"], row["would_owe"]) for row in json.loads(preview)["accounts"]] == [(-9_000, 8_000), (9_000, 0)]
+
+    page = visit(dev, f"/operator/markets/{market}", staff[0])
+    button(page, f"Void order {back}").click()
+    expect(page.get_by_role("dialog")).to_contain_text("This leaves 80.00 of debt")
+    propose(page)
+    approve(dev, staff[1])
+    wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 8_000), (91_000, 9_000, 0)))
+    assert "80.00" in ctl(dev, staff[0], "corrections", "list")
+
+    go(page, "/operator/inbox")
+    expect(rows(page, "Debts")).to_contain_text(["80.00"])
+    inspect(page, "correction-debts")
+    button(page, f"Write off the debt of account {hedger.id}").click()
+    propose(page)
+    approve(dev, staff[1])
+    wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 0), (100_000, 0, 0)))
+    assert "Debt written off" in ctl(dev, hedger, "accounts", "activity")
+    assert dev.get("/audit")["conserved"]
+
+
+def test_a_late_non_runner_and_its_factor_are_entered_at_the_runner(dev, staff, visit):
+    layer, backer = dev.new_account(), dev.new_account()
+    market = dev.new_market(("Ash", "Birch", "Cedar"), commission_bp=0)
+    trade(dev, layer, backer, market, 500)
+    dev.post(f"/markets/{market}/settle", winners=[1])
+    page = visit(dev, f"/operator/markets/{market}", staff[0])
+    for opener, factor, winnings in ("Non-runner: Cedar", "25 %", 2_750), ("Correct factor: Cedar", "10", 3_500):
+        act(page, opener, "Preview", {"Reduction factor": factor})
+        propose(page)
+        approve(dev, staff[1])
+        expected = ((100_000 + winnings, 0, 0), (100_000 - winnings, 0, 0))
+        wait_for(lambda expected=expected: (wallet(dev, backer), wallet(dev, layer)) == expected)
+
+
+def test_a_ticket_is_repriced_on_its_customers_page(dev, staff, visit):
+    account, market = dev.new_account(), dev.new_market()
+    dev.call("PUT", f"/markets/{market}/offer", json={"singles_limit": 1_000_000, "multiples_limit": 0})
+    odds, prices = dev.get(f"/markets/{market}/odds"), [{"runner": 1, "price": 2_750}]
+    feed = {"epoch": odds["epoch"], "sequence": 1, "prices": prices, "valid_until": int(time.time() + 600) * 1000}
+    dev.call("PUT", f"/markets/{market}/odds", json=feed)
+    legs = [{"market": market, "runner": 1, "price": 2_750}]
+    ticket = dev.post("/tickets", account=account.id, legs=legs, unit=1_000, reference="t")["ticket"]
+
+    page = visit(dev, f"/operator/accounts/{account.id}", staff[0])
+    button(page, "Tickets").click()
+    act(page, f"Correct ticket {ticket}", "Preview", {"Right odds": "2.75"})
+    expect(rows(page, "Preview")).to_contain_text(["247.50"])
+    propose(page, "The odds were mistyped.")
+    approve(dev, staff[1])
+    dev.post(f"/markets/{market}/settle", winners=[1])
+    wait_for(lambda: wallet(dev, account) == (101_750, 0, 0))
+    assert "Leg 1 of the ticket now has odds of 2.75." in ctl(dev, account, "accounts", "activity", "--csv")
