@@ -471,7 +471,7 @@ impl Refusal {
             Refusal::ExclusionRunning => "A self-exclusion cannot be ended before its term is over.",
             Refusal::NotVerified => "This needs a verified identity; the account shows its state.",
             Refusal::NothingToCorrect => {
-                "Nothing would change: no such bet, leg, non-runner or debt stands, or its ticket is final."
+                "An order, span, ticket, leg, factor or debt that was named has nothing left to correct; check the numbers."
             }
             Refusal::CorrectionTooLarge => "A correction can void at most 20,000 matches; choose a shorter span.",
             Refusal::CorrectionUnpaid => {
@@ -533,7 +533,9 @@ impl Refusal {
             Refusal::ApprovalDecided => "This proposal has already been decided or has expired.",
             Refusal::OwnProposal => "Another person must approve what you or your key proposed or requested.",
             Refusal::TooManyApprovals => "Too many proposals wait for approval; try again when some are decided.",
-            Refusal::ApprovalPending => "A result or non-runner of this market waits for approval; decide that first.",
+            Refusal::ApprovalPending => {
+                "A result, non-runner or correction of this market waits for approval; decide that first."
+            }
             Refusal::UnknownStaff => "There is no such member of staff; list the staff to see who there is.",
             Refusal::StaffExists => "This user name belongs to a member of staff; reset that login instead.",
             Refusal::TooManyStaff => "The exchange has 1,000 members of staff, which is the limit.",

@@ -6,7 +6,9 @@ use stakehold_actors::domain::{
     corrections::{Bets, Correction, Fix},
     format::NEWEST,
     records::Record,
-    types::{AccountId, MarketDefinition, MarketId, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side},
+    types::{
+        AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side,
+    },
 };
 
 use super::rig::{BACKER, LAYER, Rig, definition, shares};
@@ -242,6 +244,30 @@ fn a_gain_is_held_until_the_debt_is_paid_or_written_off() {
         assert_eq!(rig.correct(Fix::WriteOff { account: BACKER, market }), Verdict::Refused(Refusal::NothingToCorrect));
         rig.ok(Command::Finalise { market });
     }
+}
+
+#[test]
+fn a_loss_that_was_written_off_is_not_refunded() {
+    for (when, result, available) in [(When::Settled, MarketResult::Void, 0), (When::Open, shares(&[0, 1, 0]), 1_000)] {
+        let (mut rig, market) = start(0, MarketFlags::default());
+        let back = hedge(&mut rig, market);
+        if when == When::Settled {
+            rig.settle(market, shares(&[1, 0, 0]));
+        }
+        for fix in [void(market, back), Fix::WriteOff { account: BACKER, market }] {
+            assert_eq!(rig.correct(fix), Verdict::Done);
+        }
+        rig.settle(market, result);
+        assert_eq!((rig.money(BACKER), rig.cell().totals().commission), ([available, 0, 0], 0));
+    }
+}
+
+#[test]
+fn one_wrong_order_refuses_the_whole_list() {
+    let (mut rig, market) = start(0, MarketFlags::default());
+    let orders = vec![rig.trade(market, 1, 200, 100)[0], OrderId(7)];
+    let fix = Fix::VoidBets { market, bets: Bets { orders, ..Bets::default() } };
+    assert_eq!(rig.correct(fix), Verdict::Refused(Refusal::NothingToCorrect));
 }
 
 #[test]

@@ -34,10 +34,10 @@ def ctl(dev, who, *words):
     return process.communicate(timeout=60)[0].decode()
 
 
-def propose(page, note=""):
+def propose(page, note="", action="Correct"):
     expect(page.get_by_label("Note to customers")).to_be_visible()
     expect(page.get_by_role("dialog")).to_have_count(1)
-    submit(page, "Correct", {"Note to customers": note, "Reason": "Checked"})
+    submit(page, action, {"Note to customers": note, "Reason": "Checked"})
     button(page.get_by_role("dialog", name="Waiting for approval"), "Done").click()
 
 
@@ -111,7 +111,7 @@ def test_a_debt_holds_the_gain_until_it_is_written_off(dev, staff, visit, inspec
     expect(rows(page, "Debts")).to_contain_text(["80.00"])
     inspect(page, "correction-debts")
     button(page, f"Write off the debt of account {hedger.id}").click()
-    propose(page)
+    propose(page, action="Write off")
     approve(dev, staff[1])
     wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 0), (100_000, 0, 0)))
     assert "Debt written off" in ctl(dev, hedger, "accounts", "activity")
@@ -146,7 +146,12 @@ def test_a_ticket_is_repriced_on_its_customers_page(dev, staff, visit):
     act(page, f"Correct ticket {ticket}", "Preview", {"Right odds": "2.75"})
     expect(rows(page, "Preview")).to_contain_text(["247.50"])
     propose(page, "The odds were mistyped.")
-    approve(dev, staff[1])
+    # The ticket outlasts its market while the proposal waits.
     dev.post(f"/markets/{market}/settle", winners=[1])
-    wait_for(lambda: wallet(dev, account) == (101_750, 0, 0))
+    wait_for(lambda: wallet(dev, account) == (126_500, 0, 0))
+    dev.post(f"/markets/{market}/finalise")
+    time.sleep(1)
+    approve(dev, staff[1])
+    assert wallet(dev, account) == (101_750, 0, 0)
+    assert dev.get(f"/accounts/{account.id}/tickets/{ticket}")["status"] == "FINAL"
     assert "Leg 1 of the ticket now has odds of 2.75." in ctl(dev, account, "accounts", "activity", "--csv")

@@ -13,7 +13,10 @@ use crate::domain::{
     archive::statement::LineKind,
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
     market::{Changes, Market, MarketAccount},
-    money::ledger::{Account, Posting},
+    money::{
+        ledger::{Account, Posting},
+        wallet::Split,
+    },
     ordering::funding::Funding,
     oversight::corrections::Debt,
     reads::views::{Few, MarketDelta},
@@ -213,12 +216,17 @@ impl Cell {
             CreditKind::Settlement => LineKind::Settle,
             CreditKind::Correction => LineKind::Correct,
         };
+        let (recovered, mut taken) = (self.recover_write_off(market, line), Split::default());
         let split = self.wallets.change(account, |wallet| {
             let split = wallet.credit(line.amount);
             wallet.moved(market, -line.left_market);
             // An account that lost its whole margin still gets a settlement line.
             if line.amount.is_positive() || line.kind == CreditKind::Settlement {
                 wallet.note(stamp, kind, line.amount, Some(market), None);
+            }
+            if recovered.is_positive() {
+                taken = wallet.collect(recovered);
+                wallet.note(stamp, LineKind::Collect, recovered, Some(market), None);
             }
             split
         });
@@ -228,6 +236,8 @@ impl Cell {
         reached!("money.paid_a_debt", split.owed.is_positive());
         ctx.post(source, Account::Wallet(account), split.available);
         ctx.post(source, Account::Owed(account), split.owed);
+        ctx.post(Account::Wallet(account), Account::Commission, taken.available);
+        ctx.post(Account::Owed(account), Account::Commission, taken.owed);
         ctx.emit_verbose(|| Effect::Credited { account, market });
     }
 

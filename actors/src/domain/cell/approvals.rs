@@ -322,6 +322,10 @@ impl Cell {
             }
             None => (&self.perform(ctx, approval.proposer, approval.command.clone())).into(),
         };
+        // The ticket may have waited to become final.
+        if let Some(ticket) = approval.correction().and_then(|correction| correction.fix.ticket()) {
+            self.review_tickets(ctx, &[ticket]);
+        }
         self.store_approval(ctx.stamp, Approval { outcome, decider, ..approval }, reason);
     }
 

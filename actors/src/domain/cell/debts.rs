@@ -9,7 +9,7 @@ use super::{
     apply_context::{ApplyContext, TRADING, TransferKinds},
 };
 use crate::domain::{
-    command::{CollectLine, CreditKind},
+    command::{CollectLine, CreditKind, CreditLine},
     format,
     money::ledger::Account,
     oversight::corrections::{CorrectionMessage, Debt, LISTED_MAX},
@@ -39,8 +39,30 @@ impl Cell {
         self.wallets.pop_repayment();
         self.head.books.measured.commission -= i128::from(debt.left.0);
         ctx.post(Account::Commission, Account::Owed(debt.account), debt.left);
-        Arc::make_mut(&mut self.admin.corrections).debts.remove(&(debt.account, debt.market));
+        let corrections = Arc::make_mut(&mut self.admin.corrections);
+        corrections.debts.remove(&(debt.account, debt.market));
+        *corrections.written_off.entry((debt.account, debt.market)).or_default() += debt.left;
         ctx.paid.push(debt);
+    }
+
+    /// The part of a market's payment that goes to the house: a loss that the account never paid must not be refunded to
+    /// it. The caller must collect and post it.
+    pub(super) fn recover_write_off(&mut self, market: MarketId, line: &CreditLine) -> Minor {
+        let key = (line.account, market);
+        if line.kind == CreditKind::Return || !self.admin.corrections.written_off.contains_key(&key) {
+            return Minor::ZERO;
+        }
+        let left = Arc::make_mut(&mut self.admin.corrections).written_off.entry(key).or_default();
+        let recovered = line.amount.min(*left);
+        *left -= recovered;
+        self.head.books.measured.commission += i128::from(recovered.0);
+        recovered
+    }
+
+    pub(super) fn forget_write_off(&mut self, account: AccountId, market: MarketId) {
+        if self.admin.corrections.written_off.contains_key(&(account, market)) {
+            Arc::make_mut(&mut self.admin.corrections).written_off.remove(&(account, market));
+        }
     }
 
     /// Ends every command, message and deadline. Gains that a market releases can pay further debts.

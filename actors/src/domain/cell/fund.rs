@@ -121,6 +121,7 @@ impl Cell {
     pub(super) fn left(&mut self, market: MarketId, accounts: &[AccountId]) {
         for account in accounts {
             self.wallets.change(*account, |wallet| wallet.left(market));
+            self.forget_write_off(*account, market);
         }
     }
 }

@@ -98,6 +98,11 @@ impl Market {
 
     fn plan_void(&self, bets: &Bets) -> Result<Vec<(Matched, Option<u32>)>, Refusal> {
         let orders = BTreeSet::from_iter(&bets.orders);
+        let mut unmatched = orders.clone();
+        self.standing_matches().flat_map(|matched| matched.customers()).for_each(|(_, id)| _ = unmatched.remove(&id));
+        if !unmatched.is_empty() {
+            return Err(Refusal::NothingToCorrect);
+        }
         let is_named = |(account, order): (u32, OrderId)| {
             (orders.is_empty() || orders.contains(&order))
                 && bets.account.is_none_or(|id| self.accounts[account as usize].id == id)

@@ -113,6 +113,10 @@ impl Fix {
         }
     }
 
+    pub fn ticket(&self) -> Option<TicketId> {
+        if let Self::VoidTicket { ticket, .. } | Self::Reprice { ticket, .. } = *self { Some(ticket) } else { None }
+    }
+
     /// `None` if the id is impossible in this cluster.
     pub fn cell(&self, cells: Cells) -> Option<CellId> {
         let cell = match *self {
@@ -206,6 +210,8 @@ pub(in crate::domain) struct Corrections {
     pub made: BTreeMap<CorrectionId, Corrected>,
     /// An account's debts here add up to no more than its wallet owes.
     pub debts: BTreeMap<(AccountId, MarketId), Debt>,
+    /// What the house has written off and not recovered, until the market is final.
+    pub written_off: BTreeMap<(AccountId, MarketId), Minor>,
 }
 
 impl Corrections {

@@ -22,7 +22,7 @@ const SUSPENDS = "An open market is suspended, and a trader must open it again."
  * @typedef {{ account: number, market: number, since: number, amount: number }} Debt
  */
 
-/** @param {object} fix */
+/** @param {Fix} fix */
 export async function preview(fix) {
   const { matches, stake, accounts, more_accounts, would_owe } = await send("POST", "/correction-previews", { fix });
   /** @type {Impact[]} */
@@ -34,10 +34,11 @@ export async function preview(fix) {
       columns: [
         ["Bettor", ({ account }) => accountLink(account)],
         ["Gains", ({ least, most }) => [profit(least), least !== most && [" to ", profit(most)]], "num"],
-        ["Pays now", (row) => [money(row.collected),
-          row.would_owe > 0 && h("small", "ink-warn", `would owe ${money(row.would_owe)}`)], "num"],
+        ["Is charged", (row) => [money(row.collected),
+          row.would_owe > 0 && h("small", "ink-warn", `${money(row.would_owe)} of it as debt`)], "num"],
       ],
     }),
+    !["factor", "reprice"].includes(fix.kind) && h("p", "", "This cannot be undone."),
     more_accounts > 0 && h("p", "note", `${plural(more_accounts, "further account")}.`),
     would_owe > 0 && notice(`This leaves ${money(would_owe)} of debt. Other customers' gains from it are held until `
       + "that is paid or written off.", "warn"),
@@ -48,7 +49,7 @@ export async function preview(fix) {
 async function openPreviewed(title, fix, done) {
   const note = h("input", { autocomplete: "off", maxlength: NOTE_CHARS_MAX });
   openForm({
-    title, action: "Correct", danger: true, explained: true,
+    title, action: fix.kind === "write_off" ? "Write off" : "Correct", danger: true, explained: true,
     body: [await preview(fix), fix.market != null && fix.kind !== "write_off" && h("p", "muted", SUSPENDS),
       field("Note to customers", note, "Optional. Everyone concerned reads it in their statement.")],
     async submit(reference, options) {

@@ -46,7 +46,7 @@ interface Approval extends Outcome {
   proposed: number;
   due: number;
   runs_unopposed: boolean;
-  correction?: { fix: object };
+  correction?: { fix: { kind: string } };
 }
 
 interface Act extends Outcome {

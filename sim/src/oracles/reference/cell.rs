@@ -735,6 +735,12 @@ impl Cell {
         if kind == CreditKind::Settlement {
             self.played(account, left, amount);
         }
+        let mut recovered = 0;
+        if let Some(rest) = self.debts.written_off.get_mut(&(account, market)).filter(|_| kind != CreditKind::Return) {
+            recovered = amount.min(*rest);
+            *rest -= recovered;
+            self.commission += recovered;
+        }
         if let Ok(wallet) = self.wallet(account) {
             wallet.credit(amount);
             wallet.moved(market, -left);
@@ -747,6 +753,11 @@ impl Cell {
             };
             if noted {
                 wallet.note(stamp, kind, amount, Some(market), None);
+            }
+            if recovered > 0 {
+                wallet.repaid -= (recovered - wallet.available).max(0);
+                wallet.collect(recovered);
+                wallet.note(stamp, "collect", recovered, Some(market), None);
             }
         }
     }

@@ -38,6 +38,7 @@ pub struct Debts {
     /// What was collected, and what is left of it.
     open: BTreeMap<(AccountId, MarketId), (i64, i64)>,
     paid: Vec<(MarketId, AccountId, i64)>,
+    pub(super) written_off: BTreeMap<(AccountId, MarketId), i64>,
     last_time: Option<u64>,
 }
 
@@ -55,6 +56,12 @@ impl Market {
             bets.span.is_none_or(|(from, to)| from <= fill.at && fill.at <= to)
                 && [fill.back, fill.lay].iter().filter(|at| **at != HOUSE).any(is_named)
         };
+        let has_fill = |id: &_| {
+            self.place_of(*id).is_some_and(|at| self.fills.iter().any(|fill| [fill.back, fill.lay].contains(&at)))
+        };
+        if !bets.orders.iter().all(has_fill) {
+            return Err(Refusal::NothingToCorrect);
+        }
         let sets = Vec::from_iter(self.fills.iter().filter(|fill| is_chosen(fill)).filter_map(|fill| fill.set));
         let stands = |fill: &Fill| !is_chosen(fill) && fill.set.is_none_or(|set| !sets.contains(&set));
         let prices = Vec::from_iter(self.fills.iter().map(|fill| stands(fill).then_some(fill.price)));
@@ -188,6 +195,7 @@ impl Cell {
                 let (collected, left) = self.debts.open.remove(&(account, market)).ok_or(Refusal::NothingToCorrect)?;
                 self.wallet(account)?.owed -= left;
                 self.commission -= left;
+                *self.debts.written_off.entry((account, market)).or_default() += left;
                 self.debts.paid.push((market, account, collected));
                 let id = self.next_correction();
                 self.announce(account, id, Some(market), left);

@@ -47,6 +47,8 @@ pub struct Book {
     slips: BTreeMap<TicketId, Slip>,
     /// The final tickets, oldest first.
     filed: Vec<Ticket>,
+    /// Their legs that a correction has voided.
+    void_legs: Vec<(TicketId, usize)>,
     count: u64,
     /// The latest that this cell was told of each market.
     known: BTreeMap<MarketId, Standing>,

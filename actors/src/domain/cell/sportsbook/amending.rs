@@ -41,6 +41,14 @@ impl Cell {
         Ok(live)
     }
 
+    /// Such a ticket must not become final, although its markets in other cells can.
+    pub(super) fn awaits_amendment(&self, id: TicketId) -> bool {
+        self.admin
+            .approvals
+            .pending()
+            .any(|approval| approval.correction().is_some_and(|it| it.fix.ticket() == Some(id)))
+    }
+
     pub(in crate::domain::cell) fn replace_ticket(&mut self, ctx: &mut ApplyContext<'_>, mut live: LiveTicket) {
         let id = live.ticket.ticket;
         self.sportsbook.tickets.update_legs(&mut live);

@@ -43,7 +43,7 @@ impl Cell {
         self.review_tickets(ctx, &ids);
     }
 
-    pub(super) fn review_tickets(&mut self, ctx: &mut ApplyContext<'_>, ids: &[TicketId]) {
+    pub(in crate::domain::cell) fn review_tickets(&mut self, ctx: &mut ApplyContext<'_>, ids: &[TicketId]) {
         let released = ids.iter().flat_map(|id| self.review_ticket(ctx, *id)).collect();
         self.release_legs(ctx, released);
     }
@@ -72,7 +72,7 @@ impl Cell {
         if is_news {
             self.record_ticket(ctx.stamp, live.ticket.clone());
         }
-        if is_final {
+        if is_final && !self.awaits_amendment(id) {
             self.file_ticket(live);
         } else if is_news {
             self.sportsbook.tickets.live.insert(id, live);

@@ -109,7 +109,7 @@ fn announce(Correction { fix, note, .. }: &Correction) -> (&'static str, String)
             ("Debt written off", "A correction had left you with this debt.".into(), "It is waived.")
         }
     };
-    (title, format!("{note} {what} {then}").trim_start().into())
+    (title, format!("{what} {then} {note}").trim_end().into())
 }
 
 /// The orders that a market's line is about, each with the price and size to show. No line names its order, so a funding
@@ -210,10 +210,8 @@ impl Reader<'_, '_> {
             correction = self.context.corrected(id).await?.map(|made| made.correction);
         }
         let (fix, announced) = (correction.as_ref().map(|made| &made.fix), correction.as_ref().map(announce));
-        let ticket = match fix {
-            Some(Fix::VoidTicket { ticket, .. } | Fix::Reprice { ticket, .. }) => Some(ticket.0),
-            _ => reference.and_then(|text| text.as_str().strip_prefix("ticket-")?.parse().ok()),
-        };
+        let named = || reference?.as_str().strip_prefix("ticket-")?.parse().ok();
+        let ticket = fix.and_then(Fix::ticket).map(|ticket| ticket.0).or_else(named);
         let (title, is_debit) = entry(kind, ticket.is_some());
         let (mut bets, mut more_bets, mut names) = (Vec::new(), 0, None);
         if let Some(market) = market {

@@ -1,7 +1,7 @@
 //! Handlers for corrections.
 
 use hyper::HeaderMap;
-use stakehold_actors::api::ApiError;
+use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
 use super::{call, idempotency, input::Input, reply::Reply, routes::corrections::CorrectionRoute};
 use crate::{
@@ -25,7 +25,7 @@ pub(super) async fn serve(
     };
     match route {
         CorrectionRoute::List => Ok(Reply::json(200, &context.corrections().await?)),
-        CorrectionRoute::Preview => Ok(Reply::json(200, &context.preview(body()?).await?)),
+        CorrectionRoute::Preview => Ok(Reply::json(200, &context.preview(body()?).await.map_err(explain)?)),
         CorrectionRoute::Make => {
             let correction = body()?;
             let reference = Some(correction.reference.clone());
@@ -34,8 +34,23 @@ pub(super) async fn serve(
                 Err(CallError::Api(ApiError::ApprovalRequired { approval })) => {
                     Ok(call::approval_required(approval, reference, request_id))
                 }
-                Err(error) => Err(Problem::from(error).with_reference(reference)),
+                Err(error) => Err(explain(error).with_reference(reference)),
             }
         }
     }
+}
+
+/// The usual sentences of these refusals are about giving a result.
+fn explain(error: CallError) -> Problem {
+    let message = match error {
+        CallError::Api(ApiError::Refused(Refusal::InvalidResult)) => "The result places this runner; resettle first.",
+        CallError::Api(ApiError::Refused(Refusal::WrongState)) => {
+            "The market is paying out, is too old for this correction, or has no result yet. Before the result, a trader \
+             removes a runner."
+        }
+        _ => return error.into(),
+    };
+    let mut problem = Problem::from(error);
+    problem.message = message.into();
+    problem
 }

@@ -2,7 +2,6 @@
 
 use clap::{Args, Subcommand};
 use hyper::Method;
-use serde_json::json;
 use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId};
 
 use super::{Output, Session, acts::INCOMPLETE, parse, show};
@@ -49,8 +48,8 @@ enum CorrectionsCommand {
         /// Only matches from this time on.
         #[arg(long, value_name = "TIME", value_parser = parse::bound, requires = "to")]
         from: Option<u64>,
-        /// Only matches up to and at this time.
-        #[arg(long, value_name = "TIME", value_parser = parse::bound, requires = "from")]
+        /// Only matches up to the end of this second or day.
+        #[arg(long, value_name = "TIME", value_parser = last_millisecond, requires = "from")]
         to: Option<u64>,
     },
     /// Replace the reduction factor of a removed runner.
@@ -108,6 +107,19 @@ struct Removal {
     factor: u32,
 }
 
+fn last_millisecond(text: &str) -> Result<u64, String> {
+    let is_day = text.trim().parse::<jiff::civil::Date>().is_ok() && !text.contains(':');
+    let is_second = text.contains(':') && !text.contains('.');
+    Ok(parse::bound(text)?
+        + if is_day {
+            86_399_999
+        } else if is_second {
+            999
+        } else {
+            0
+        })
+}
+
 fn leg(text: &str) -> Result<u8, &'static str> {
     text.trim().parse::<u8>().ok().and_then(|leg| leg.checked_sub(1)).ok_or("give the leg's number, from 1")
 }
@@ -136,17 +148,22 @@ pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output,
             found.and_then(|row| row.correction).ok_or_else(missing)?.fix
         }
     };
+    let caveat = match fix {
+        Fix::Factor { .. } | Fix::NonRunner { .. } => "\nTickets on this market change too, and are not shown.",
+        Fix::WriteOff { .. } => "\nThe house pays this amount.",
+        _ => "",
+    };
     let body = Correction { fix, note, reference: Some(session.reference(reference)) };
     if dry_run {
         let preview = session.client.json(Method::POST, "/v1/correction-previews", Some(body)).await?;
-        return Ok(Output::with_body(describe(&preview), &preview));
+        return Ok(Output::with_body(describe(&preview) + caveat, &preview));
     }
     let done: Empty = session.writer().json(Method::POST, "/v1/corrections", Some(body)).await?;
     Ok(Output::with_body("Corrected. `stakehold ctl corrections list` shows any debt that holds gains.".into(), &done))
 }
 
 fn describe(preview: &CorrectionPreview) -> String {
-    let columns = ["Account", "Gains at least", "Gains at most", "Pays now", "Would owe"];
+    let columns = ["Account", "Gains at least", "Gains at most", "Is charged", "Of that, debt"];
     let mut table = show::table(&columns, &columns);
     for row in &preview.accounts {
         let amounts = [row.least, row.most, row.collected, row.would_owe].map(|amount| Minor(amount).to_string());
@@ -160,14 +177,34 @@ fn describe(preview: &CorrectionPreview) -> String {
     format!("{}\n\n{}", show::rows(&table, "accounts"), show::facts(&facts))
 }
 
+fn in_words(fix: &Fix) -> String {
+    match *fix {
+        Fix::VoidBets { market, ref orders, account, from, to } => {
+            let orders = (!orders.is_empty()).then(|| format!(", orders: {}", orders.len()));
+            let span = from.zip(to).map(|(from, to)| format!(", {} to {}", show::time(from), show::time(to)));
+            let parts = [orders, account.map(|account| format!(", account {account}")), span];
+            format!("Void bets in market {market}{}", String::from_iter(parts.into_iter().flatten()))
+        }
+        Fix::Factor { market, runner, factor } => {
+            format!("Factor {} for runner {runner} in market {market}", show::factor(factor))
+        }
+        Fix::NonRunner { market, runner, factor } => {
+            format!("Non-runner {runner} in market {market}, factor {}", show::factor(factor))
+        }
+        Fix::VoidTicket { ticket, leg: None } => format!("Void ticket {ticket}"),
+        Fix::VoidTicket { ticket, leg: Some(leg) } => format!("Void leg {} of ticket {ticket}", u16::from(leg) + 1),
+        Fix::Reprice { ticket, leg, price } => {
+            format!("Odds of {} for leg {} of ticket {ticket}", show::price(price.into()), u16::from(leg) + 1)
+        }
+        Fix::WriteOff { account, market } => format!("Write off for account {account} in market {market}"),
+    }
+}
+
 fn list(found: &Corrections) -> Output {
     let mut made = show::table(&["Correction", "Time", "Fix", "Note"], &["Correction"]);
     for row in &found.corrections {
-        let (fix, note) = (json!(row.fix), show::name(row.note.as_deref().unwrap_or_default()));
-        let fields = fix.as_object().into_iter().flatten().filter(|(name, value)| *name != "kind" && !value.is_null());
-        let fields = String::from_iter(fields.map(|(name, value)| format!(", {name} {value}")));
-        let kind = fix["kind"].as_str().unwrap_or_default();
-        made.add_row([row.correction.to_string(), show::time(row.at), format!("{kind}{fields}"), note]);
+        let note = show::name(row.note.as_deref().unwrap_or_default());
+        made.add_row([row.correction.to_string(), show::time(row.at), in_words(&row.fix), note]);
     }
     let mut debts = show::table(&["Account", "Market", "Since", "Owes"], &["Account", "Market", "Owes"]);
     for debt in &found.debts {
@@ -177,4 +214,17 @@ fn list(found: &Corrections) -> Output {
     let warning = if found.complete { "" } else { INCOMPLETE };
     let text = format!("{}\n\n{}{warning}", show::rows(&made, "corrections"), show::rows(&debts, "debts"));
     Output::with_body(text, found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_span_includes_the_whole_second_or_day_that_ends_it() {
+        for (text, rest) in [("2030-06-01", 86_399_999), ("2030-06-01T15:00:00Z", 999), ("2030-06-01T15:00:00.250Z", 0)]
+        {
+            assert_eq!(last_millisecond(text).unwrap() - parse::bound(text).unwrap(), rest, "{text}");
+        }
+    }
 }

@@ -147,7 +147,9 @@ pub fn at_rest(cells: &BTreeMap<CellId, Cell>, books: &Books) -> Result<(), Viol
         for ticket in &naive.book.filed {
             let mut last = ticket.clone();
             // No runner can be removed any more, so the deductions and the terms stand.
-            last.legs.iter_mut().for_each(|leg| returns::judge(leg, standing));
+            let is_voided = |at: &usize| naive.book.void_legs.contains(&(ticket.ticket, *at));
+            let standing_legs = last.legs.iter_mut().enumerate().filter(|(at, _)| !is_voided(at));
+            standing_legs.for_each(|(_, leg)| returns::judge(leg, standing));
             let due = returns::due(&last);
             ensure!(due == Some(ticket.paid), "Reference", "{due:?} is due for the final {ticket:?}");
         }

@@ -21,8 +21,11 @@ pub fn rule_4(factor: u32) -> u32 {
 /// Applies the removals that are not among the `earlier` ones. Only a booked leg has `terms`.
 pub fn deduct(leg: &mut Leg, earlier: &[(RunnerId, u32)], terms: Option<LegTerms>, market: &Standing) {
     let removals = if terms.is_some() { &market.removals } else { &market.removed };
-    let mut later: Vec<u32> =
-        removals.iter().filter(|removal| !earlier.contains(removal)).map(|(_, factor)| *factor).collect();
+    let mut later: Vec<u32> = removals
+        .iter()
+        .filter(|(runner, _)| earlier.iter().all(|(other, _)| other != runner))
+        .map(|(_, factor)| *factor)
+        .collect();
     if let Some(terms) = terms {
         for at in 0..later.len() {
             later[at] = (u64::from(later[at]) * u64::from(100_000 - later[..at].iter().sum::<u32>()) / 100_000) as u32;

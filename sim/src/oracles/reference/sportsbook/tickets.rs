@@ -392,6 +392,7 @@ impl Cell {
             let is_final = ticket.legs.iter().flat_map(markets).all(|market| self.book.known(market).is_final);
             self.book.store(slip);
             if is_final && let Some(slip) = self.book.slips.remove(id) {
+                self.book.void_legs.extend(slip.void_legs.iter().map(|leg| (*id, *leg)));
                 self.book.filed.push(Ticket { status: TicketStatus::Final, ..slip.ticket });
             }
         }
