@@ -1,6 +1,7 @@
 """The Stripe adapter against localstripe, and both webhook routes against the official signers. All is on loopback."""
 
 import base64
+import itertools
 import json
 import socket
 import subprocess
@@ -207,6 +208,8 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
     httpx.post(f"{provider}/_config/settings", json={"is_all_old": False}).raise_for_status()
     flags = ["--payments-stripe-url", provider, "--payments-stripe-secrets-file", secrets]
     with serve_cluster([[*flags, "--payments-stripe-checkout", "true", "--site-url", "https://a.example"]]) as node:
+        # The provider also has the deposits of the module's other cluster, which name its accounts.
+        node.ids = itertools.count(8_000_000)
         paid, unpaid = Deposit(node), Deposit(node)
         assert httpx.post(paid.payment["checkout"]).headers["location"] == "https://a.example/console/#/payments"
         session = json.dumps({"id": "evt_1", "data": {"object": {"object": "checkout.session", "id": paid.intent}}})

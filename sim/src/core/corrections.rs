@@ -4,9 +4,10 @@ use stakehold_actors::domain::{
     command::{Command, Verdict},
     corrections::{Bets, Correction, Fix},
     format,
+    types::{AccountId, Minor},
 };
 
-use super::{Episode, Failure, Intent, PLAIN_EPISODES, Run, START, Watch};
+use super::{ACCOUNTS, Episode, Failure, Intent, PLAIN_EPISODES, Run, START, Watch};
 
 /// One seed in this many also has such an episode after its others.
 const CORRECTION_EPISODES: u64 = 9;
@@ -27,7 +28,7 @@ pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -
 
 impl Run {
     pub(super) fn make_corrections(&mut self) {
-        let (account, dice) = (*self.rng.pick(&self.accounts), self.rng.below(1_000));
+        let (account, dice) = (*self.rng.pick(&self.accounts), self.rng.below(400));
         if dice >= 70 || self.markets.is_empty() {
             return;
         }
@@ -48,35 +49,52 @@ impl Run {
                 let from = self.now - rng.below(if is_filed { 60_000 } else { 6_000 });
                 let span = Some((from, from + rng.below(if is_filed { 30_000 } else { 3_000 })));
                 let bets = Bets { span, account: rng.percent(50).then_some(account), orders: Vec::new() };
-                ("span voided", Fix::VoidBets { market, bets })
+                ("bets voided", Fix::VoidBets { market, bets })
             }
-            22..36 => ("factor corrected", Fix::Factor { market, runner, factor }),
-            36..50 => ("late non-runner", Fix::NonRunner { market, runner, factor }),
+            22..36 => ("non-runner corrected", Fix::Factor { market, runner, factor }),
+            36..50 => ("non-runner corrected", Fix::NonRunner { market, runner, factor }),
             50..60 if !tickets.is_empty() => {
                 let (ticket, leg) = (rng.pick(&tickets).ticket, rng.below(3) as u8);
                 match rng.below(4) {
-                    0 => ("ticket voided", Fix::VoidTicket { ticket, leg: None }),
-                    1 => ("leg voided", Fix::VoidTicket { ticket, leg: Some(leg) }),
-                    _ => ("leg repriced", Fix::Reprice { ticket, leg, price: *rng.pick(&[101, 275, 2_750, 100_000]) }),
+                    0 => ("ticket amended", Fix::VoidTicket { ticket, leg: None }),
+                    1 => ("ticket amended", Fix::VoidTicket { ticket, leg: Some(leg) }),
+                    _ => {
+                        ("ticket amended", Fix::Reprice { ticket, leg, price: *rng.pick(&[101, 275, 2_750, 100_000]) })
+                    }
                 }
             }
-            60..66 => {
-                let Some(debt) = books.cell(home).debts().pop() else { return };
+            60..70 => {
+                let Some(debt) = books.cells.all().find_map(|cell| books.cell(cell).debts().pop()) else { return };
                 ("debt written off", Fix::WriteOff { account: debt.account, market: debt.market })
-            }
-            66..70 => {
-                let amount = books.cell(home).wallet(account).map(|wallet| wallet.available()).unwrap_or_default();
-                return drop(self.call(home, Command::Withdraw { account, amount, reference }));
             }
             _ => return,
         };
         let (to, is_of_market) = (fix.cell(books.cells).expect("its subject exists"), fix.market().is_some());
-        if self.call(to, Command::Correct(Correction { fix, note: String::new(), reference }.into())) == Verdict::Done {
+        let correction = Correction { fix, note: String::new(), reference };
+        let preview = books.cell(to).preview_correction(&correction).unwrap_or_default();
+        let collects = preview.accounts.iter().any(|impact| impact.collected.is_positive());
+        // All take out their money first, and pay it in again later.
+        let emptied = if collects { self.empty_wallets() } else { Vec::new() };
+        if self.call(to, Command::Correct(correction.into())) == Verdict::Done {
             self.count(what);
             if is_of_market && is_filed {
                 self.count("corrected when filed");
             }
             self.intents.push_front(Intent::Propose(cell, Command::Open { market }));
         }
+        for (account, amount) in emptied {
+            let deposit = Command::Deposit { account, amount, reference: self.reference() };
+            self.intents.push_back(Intent::Propose(self.world.wallet_cell(account), deposit));
+        }
+    }
+
+    fn empty_wallets(&mut self) -> Vec<(AccountId, Minor)> {
+        let empty = |account| {
+            let (cell, reference) = (self.world.wallet_cell(account), self.reference());
+            let amount = self.world.books.cell(cell).wallet(account)?.available();
+            self.propose(cell, Command::Withdraw { account, amount, reference });
+            Some((account, amount))
+        };
+        (1..=ACCOUNTS as u64).map(AccountId).filter_map(empty).collect()
     }
 }
