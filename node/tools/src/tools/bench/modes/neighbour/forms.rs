@@ -150,7 +150,7 @@ fn body(route: &Route, market: u64, fixtures: &Fixtures) -> Result<Body, ClientE
         "begin_enrolment" => json!({ "kind": "TOTP" }),
         "confirm_enrolment" => json!({ "code": "000000" }),
         "register" => json!({
-            "email": "neighbour@example.invalid", "password": password, "name": "N".repeat(100),
+            "email": "neighbour@example.invalid", "password": "next door to 221 ".repeat(7), "name": "N".repeat(100),
             "date_of_birth": "1990-12-31", "country": "GB", "terms_version": "1",
         }),
         "confirm_registration" => json!({ "link": "A".repeat(50_000), "password": password }),
