@@ -150,6 +150,26 @@ fn a_span_includes_both_ends_and_can_be_limited_to_an_account() {
 }
 
 #[test]
+fn a_filed_market_keeps_few_bytes_of_each_match_until_it_is_final() {
+    let freed = |matches: usize| {
+        let (mut rig, market) = start(0, MarketFlags::default());
+        for _ in 0..matches {
+            rig.trade(market, 1, 200, 1_000);
+            rig.now += 1_000;
+        }
+        rig.settle(market, shares(&[1, 0, 0]));
+        rig.seal();
+        rig.drain();
+        let filed = rig.snapshot().len() as i64;
+        rig.ok(Command::Finalise { market });
+        rig.drain();
+        filed - rig.snapshot().len() as i64
+    };
+    let each = (freed(200) - freed(100)) / 100;
+    assert!((1..=32).contains(&each), "{each} bytes");
+}
+
+#[test]
 fn a_cross_match_is_voided_whole() {
     for when in [When::Open, When::Filed] {
         let (mut rig, market) = start(0, MarketFlags { cross_matching: true, ..MarketFlags::default() });

@@ -1,6 +1,7 @@
 """Corrections as staff make them, in `dev` under four eyes."""
 
 import json
+import re
 import subprocess
 import time
 
@@ -74,11 +75,16 @@ def test_a_late_bettor_raises_a_case_and_two_people_void_the_bets(dev, staff, vi
     assert dev.get(f"/markets/{market}")["status"] == "SUSPENDED"
     assert wallet(dev, late) == (894_000, 6_000, 0)
 
+    assert re.search(r"matched from [-\d]+ [:\d]+Z to [-\d]+ [:\d]+Z", ctl(dev, staff[1], "approvals", "list"))
+
     second = visit(dev, "/operator/inbox", staff[1])
     button(second, "Approve").click()
     expect(rows(second, "Preview").filter(has_text=f"Account {late.id}")).to_have_count(1)
     submit(second, "Approve")
     wait_for(lambda: wallet(dev, late) == (894_000 + cited * 1_000, 6_000 - cited * 1_000, 0))
+    first.reload()
+    expect(rows(first, "Cited bets").filter(has_text="10.00 of the order is void")).to_have_count(cited)
+    expect(first.get_by_role("button", name="Void the cited bets")).to_have_count(0)
 
     own = visit(dev, "/account", late)
     line = rows(own, "Statement").filter(has_text="Bets voided")
@@ -154,4 +160,6 @@ def test_a_ticket_is_repriced_on_its_customers_page(dev, staff, visit):
     approve(dev, staff[1])
     assert wallet(dev, account) == (101_750, 0, 0)
     assert dev.get(f"/accounts/{account.id}/tickets/{ticket}")["status"] == "FINAL"
-    assert "Leg 1 of the ticket now has odds of 2.75." in ctl(dev, account, "accounts", "activity", "--csv")
+    statement = ctl(dev, account, "accounts", "activity", "--csv")
+    assert "Leg 1 of the ticket now has odds of 2.75." in statement
+    assert statement.count("The ticket was settled again") == 1

@@ -20,7 +20,7 @@ const MARGIN_MS = 30000;
 
 /**
  * @typedef {{ key: string, at: number, order: string, account: number, market: number, runner: number, side: Side,
- *   price: number, size: number }} CitedBet
+ *   price: number, size: number, now?: Order }} CitedBet `now` is the order as it stands, if it can be read.
  */
 
 /**
@@ -55,6 +55,10 @@ async function readBets(cited) {
     const bet = { key: `${cell}:${sequence}`, at, order, account, market, runner, price, size };
     if (kind === "fill") bets.push({ ...bet, side: side === "back" ? "BACK" : "LAY" });
   }
+  for (const order of new Set(bets.map((bet) => bet.order))) {
+    const now = await get(`/orders/${order}`).catch(() => undefined);
+    for (const bet of bets) if (bet.order === order) bet.now = now;
+  }
   return bets.sort((a, b) => a.at - b.at);
 }
 
@@ -65,7 +69,8 @@ const betTable = (rows) => table({
     ["Time", ({ at, order }) => [dateTime(at), clock(at).slice(5), h("small", "muted", `Order ${order}`)]],
     ["Bettor", ({ account }) => accountLink(account), "wide"],
     ["Runner", (bet) => h("a", { href: `#/operator/markets/${bet.market}` }, legName(bet))],
-    ["Bet", ({ side, size, price }) => [sideBadge(side), ` ${money(size)} at ${odds(price)}`], "num"],
+    ["Bet", ({ side, size, price, now }) => [sideBadge(side), ` ${money(size)} at ${odds(price)}`,
+      now?.voided ? h("small", "ink-warn", `${money(now.voided)} of the order is void`) : null], "num"],
   ],
 });
 
@@ -110,13 +115,17 @@ export function citedBets(signal, cited) {
   const prices = h("div");
   const view = resource(signal, () => readBets(cited), (bets) => {
     if (bets.length && !prices.firstChild) prices.append(priceChart(signal, bets));
-    return [betTable(bets), h("div", "row pad", [...new Set(bets.map(({ market }) => market))].map((market) => {
-      const own = bets.filter((bet) => bet.market === market);
+    const standing = bets.filter(({ now }) => now?.matched !== 0);
+    return [betTable(bets), h("div", "row pad", [...new Set(standing.map(({ market }) => market))].map((market) => {
+      const own = standing.filter((bet) => bet.market === market);
       const [orders, from, to] = [own.map(({ order }) => Number(order)), own[0].at, own[own.length - 1].at];
       return voidButton(`Void those in market ${market}`, `Void the cited bets in market ${market}`,
-        { market, orders, from, to });
+        { market, orders, from, to }, done);
     }))];
   });
+  function done() {
+    view.refresh();
+  }
   watch(signal, view.redraw);
   return card("Bets", [prices, view.element]);
 }

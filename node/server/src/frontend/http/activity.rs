@@ -30,6 +30,8 @@ const LOOK_UPS_MAX: usize = 40;
 const BETS_MAX: usize = 5;
 /// How far the time of an order can be from that of its funding: the longest bet delay, and a little more.
 const FUNDING_MS: u64 = 35_000;
+const SETTLED_AGAIN: &str =
+    "The ticket was settled again, because a result, a non-runner or one of its legs was corrected.";
 
 struct Reader<'a, 'b> {
     context: &'a mut RequestContext<'b>,
@@ -243,11 +245,12 @@ impl Reader<'_, '_> {
             }
         }
         let (event_name, market_name) = names.unzip();
+        let is_settled_again = ticket.is_some() && ["correct", "collect"].contains(&&**kind);
         Ok(ActivityLine {
             number,
             at,
             entry: announced.as_ref().map_or(title, |(title, _)| title).into(),
-            note: announced.map(|(_, text)| text),
+            note: announced.map(|(_, text)| text).or_else(|| is_settled_again.then(|| SETTLED_AGAIN.into())),
             amount: if is_debit { -amount.0 } else { amount.0 },
             available: available.0,
             owed: owed.0,

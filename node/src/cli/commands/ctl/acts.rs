@@ -100,9 +100,21 @@ pub(super) fn deed(deed: &Deed) -> String {
         deed.account.map(|account| format!("account {account}")),
         deed.market.map(|market| format!("market {market}")),
         deed.staff.map(|staff| format!("staff {staff}")),
-        Some(in_units(&deed.detail)).filter(|detail| !detail.is_empty()),
+        Some(in_units(&with_dates(deed))).filter(|detail| !detail.is_empty()),
     ];
     show::name(&parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+/// A cell writes the span of a void in Unix milliseconds.
+fn with_dates(Deed { action, detail, .. }: &Deed) -> String {
+    let convert = || {
+        let (before, span) = detail.split_once("matched from ").filter(|_| action == "void_bets")?;
+        let (from, rest) = span.split_once(" to ")?;
+        let (to, after) = rest.split_at(rest.find(';').unwrap_or(rest.len()));
+        let (from, to) = (show::time(from.parse().ok()?), show::time(to.parse().ok()?));
+        Some(format!("{before}matched from {from} to {to}{after}"))
+    };
+    convert().unwrap_or_else(|| detail.clone())
 }
 
 /// A cell writes `500 minor units`, because it does not know the currency.

@@ -63,7 +63,10 @@ pub(super) fn routes(document: &Value, wanted: &[String]) -> Result<Vec<Route>, 
         return Err(ClientError::Setup(format!("{unknown:?} is no customer operation; choose from {names}.")));
     }
     routes.retain(|route| wanted.is_empty() || wanted.contains(&route.name));
-    routes.sort_by_key(|route| (LAST.iter().position(|name| *name == route.name), route.method != Method::GET));
+    // A registration shares its allowance of mail with a recovery, and is the dearer of the two.
+    routes.sort_by_key(|Route { name, method, .. }| {
+        (LAST.iter().position(|last| last == name), method != Method::GET, name != "register")
+    });
     Ok(routes)
 }
 
