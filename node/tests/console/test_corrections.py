@@ -75,7 +75,8 @@ def test_a_late_bettor_raises_a_case_and_two_people_void_the_bets(dev, staff, vi
     assert dev.get(f"/markets/{market}")["status"] == "SUSPENDED"
     assert wallet(dev, late) == (894_000, 6_000, 0)
 
-    assert re.search(r"matched from [-\d]+ [:\d]+Z to [-\d]+ [:\d]+Z", ctl(dev, staff[1], "approvals", "list"))
+    # The span's two ends, and the proposal's expiry.
+    assert len(re.findall(r"\d\d:\d\d:\d\dZ", ctl(dev, staff[1], "approvals", "list"))) == 3
 
     second = visit(dev, "/operator/inbox", staff[1])
     button(second, "Approve").click()
