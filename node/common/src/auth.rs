@@ -45,8 +45,8 @@ pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
 #[doc(hidden)]
 pub fn new_secret(entropy: &dyn Entropy) -> String {
     let mut secret = [0u8; 32];
-    for chunk in secret.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&entropy.next_u64().to_le_bytes());
+    for chunk in secret.as_chunks_mut().0 {
+        *chunk = entropy.next_u64().to_le_bytes();
     }
     blake3::Hash::from_bytes(secret).to_string()
 }

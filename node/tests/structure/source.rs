@@ -225,7 +225,7 @@ impl Visit<'_> for Collector {
         visit_item: Item, visit_impl_item: ImplItem, visit_trait_item: TraitItem, visit_foreign_item: ForeignItem,
         visit_field: Field, visit_field_value: FieldValue, visit_field_pat: FieldPat, visit_variant: Variant,
         visit_stmt: Stmt, visit_expr: Expr, visit_arm: Arm, visit_pat: Pat,
-        visit_fn_arg: FnArg, visit_bare_fn_arg: BareFnArg, visit_generic_param: GenericParam,
+        visit_fn_arg: FnArg, visit_named_arg: NamedArg, visit_generic_param: GenericParam,
     }
 
     fn visit_attribute(&mut self, attribute: &Attribute) {

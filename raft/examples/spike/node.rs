@@ -119,8 +119,8 @@ impl Client {
                 }
             }
             DONE => {
-                for number in body[1..].chunks_exact(8) {
-                    this.done(u64::from_le_bytes(number.try_into().expect("eight bytes")));
+                for number in body[1..].as_chunks().0 {
+                    this.done(u64::from_le_bytes(*number));
                 }
                 replier.reply(&[]);
             }

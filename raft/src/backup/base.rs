@@ -3,7 +3,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    convert::Infallible,
     time::Duration,
 };
 
@@ -61,7 +60,7 @@ impl<'a> BaseTask<'a> {
         self.newest = Some(base.clone());
     }
 
-    pub async fn run(mut self) -> Result<Infallible, BackupError> {
+    pub async fn run(mut self) -> Result<!, BackupError> {
         let context = self.context;
         let pause = (context.config.base_every / CHECKS_PER_BASE).clamp(CHECK_PAUSE_MIN, CHECK_PAUSE_MAX);
         loop {

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    convert::Infallible,
     time::Duration,
 };
 
@@ -67,7 +66,7 @@ impl<'a> LogTask<'a> {
         Self { context, shipped, confirmed_at, followers, has_gap: false, has_more: false }
     }
 
-    pub async fn run(mut self) -> Result<Infallible, BackupError> {
+    pub async fn run(mut self) -> Result<!, BackupError> {
         let mut outage = Outage::of("reading the logs");
         loop {
             let began = Instant::now();

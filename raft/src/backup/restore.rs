@@ -101,7 +101,7 @@ async fn replay_until<M: Machine>(
             }
             (Err(error), _) => return Err(error),
         };
-        (next_log, reached) = (number + 1, Some(object.complete_at()).filter(|_| number >= base.last_log));
+        (next_log, reached) = (number + 1, (number >= base.last_log).then_some(object.complete_at()));
         replay.push(number, object)?;
         replay.advance(at.unwrap_or(Stamp::MAX), None)?;
     }

@@ -1,7 +1,7 @@
 //! The process that writes a backup: it opens or creates one, and runs the [log](super::log) and [base](super::base)
 //! tasks side by side, so that a long snapshot does not delay the log.
 
-use std::{convert::Infallible, fmt, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc, time::Duration};
 
 use futures::{FutureExt as _, future::select_ok};
 use tokio::sync::watch;
@@ -115,7 +115,7 @@ impl Shipper {
     ///
     /// # Errors
     /// If another process writes to the same backup.
-    pub async fn run(self) -> Result<Infallible, BackupError> {
+    pub async fn run(self) -> Result<!, BackupError> {
         let Self { context, catalog } = self;
         let (shipped, follow) = watch::channel(Shipped::resume(&catalog));
         let (log, mut base) = (LogTask::new(&context, shipped), BaseTask::new(&context, follow, &catalog));

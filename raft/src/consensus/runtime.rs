@@ -4,7 +4,7 @@
 //! node's [`Entropy`], which a task-local carries from each task to those it spawns: several nodes
 //! can live in one runtime, and a seed decides everything.
 
-use std::{convert::Infallible, fmt, future::Future, pin::Pin, sync::Arc, task, time::Duration};
+use std::{fmt, future::Future, pin::Pin, sync::Arc, task, time::Duration};
 
 use openraft_rt::{AsyncRuntime, Instant};
 use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime, TokioWatch};
@@ -25,17 +25,17 @@ pub(crate) fn with_entropy<F: Future>(entropy: Arc<dyn Entropy>, future: F) -> i
 pub(crate) struct NodeRng(Arc<dyn Entropy>);
 
 impl TryRng for NodeRng {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+    fn try_next_u32(&mut self) -> Result<u32, !> {
         Ok((self.0.next_u64() >> 32) as u32)
     }
 
-    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+    fn try_next_u64(&mut self) -> Result<u64, !> {
         Ok(self.0.next_u64())
     }
 
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), !> {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&self.0.next_u64().to_le_bytes()[..chunk.len()]);
         }

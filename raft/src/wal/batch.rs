@@ -451,5 +451,5 @@ fn group_ids(data: &[u8], end: usize, header: &Header, seed: Seed) -> Option<BTr
     let from = end.checked_sub(HEADER + 2 * header.groups as usize)?;
     let ids = data.get(from..end - HEADER)?;
     (seed.checksum(&[ids]) == header.groups_crc)
-        .then(|| ids.chunks_exact(2).map(|id| Group::from_le_bytes([id[0], id[1]])).collect())
+        .then(|| ids.as_chunks().0.iter().copied().map(Group::from_le_bytes).collect())
 }

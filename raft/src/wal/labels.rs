@@ -157,7 +157,7 @@ impl Mark {
 
     /// Decodes each slot, giving `None` for an empty or damaged one.
     pub fn read(data: &[u8], seed: Seed) -> [Option<Self>; SLOTS] {
-        let mut slots = data.chunks_exact(BLOCK as usize).map(|slot| Self::decode(slot, seed));
+        let mut slots = data.as_chunks::<{ BLOCK as usize }>().0.iter().map(|slot| Self::decode(slot, seed));
         std::array::from_fn(|_| slots.next().flatten())
     }
 
@@ -171,7 +171,7 @@ impl Mark {
         Some(Self {
             durable: Position { segment: u64_at(12), offset: u64_at(20) },
             number: u64_at(28),
-            groups: ids.chunks_exact(2).map(|id| Group::from_le_bytes([id[0], id[1]])).collect(),
+            groups: ids.as_chunks().0.iter().copied().map(Group::from_le_bytes).collect(),
             open_to: u64::from_le_bytes(*rest.first_chunk()?),
         })
     }

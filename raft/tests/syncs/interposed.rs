@@ -54,7 +54,7 @@ unsafe fn named(name: *const c_char) -> PathBuf {
 macro_rules! interpose {
     (fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty, $done:expr) => {
         #[unsafe(no_mangle)]
-        extern "C" fn $name($($argument: $type),*) -> $result {
+        unsafe extern "C" fn $name($($argument: $type),*) -> $result {
             static LIBC: Libc = Libc::named(concat!(stringify!($name), "\0"));
             // SAFETY: the signature matches libc's, and the arguments are forwarded unchanged.
             let result =

@@ -129,7 +129,9 @@ impl Pitch {
             winners: usize::from(definition.winners),
             lines: definition
                 .runners
-                .chunks_exact(2)
+                .as_chunks::<2>()
+                .0
+                .iter()
                 .filter(|_| definition.winners == 0)
                 .map(|pair| [pair[0].id, pair[1].id])
                 .collect(),

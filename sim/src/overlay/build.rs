@@ -4,7 +4,6 @@
 //! The pairs for `raft/Cargo.toml` and `sim/Cargo.toml` keep its own artifacts apart from the clean ones.
 
 use std::{
-    convert::Infallible,
     env,
     fs::{self, File, TryLockError},
     io,
@@ -91,7 +90,7 @@ impl Overlay {
     }
 
     /// Builds the simulator and replaces this process with it, keeping the arguments and the working directory.
-    pub fn exec(self) -> Result<Infallible> {
+    pub fn exec(self) -> Result<!> {
         // Without the pair that sets `HAS_MUTANTS`, the overlay would restart itself for ever.
         let is_overlay = env::current_exe()?.file_stem().is_some_and(|name| name == BINARY);
         ensure!(!is_overlay, "{BINARY} was built without {}/sim/src/overlay.rs.mutants", pairs::DIR);
@@ -145,12 +144,12 @@ fn lock(dir: &Path) -> io::Result<File> {
 }
 
 #[cfg(unix)]
-fn exec(command: &mut Command) -> io::Result<Infallible> {
+fn exec(command: &mut Command) -> io::Result<!> {
     Err(std::os::unix::process::CommandExt::exec(command))
 }
 
 #[cfg(not(unix))]
-fn exec(command: &mut Command) -> io::Result<Infallible> {
+fn exec(command: &mut Command) -> io::Result<!> {
     std::process::exit(command.status()?.code().unwrap_or(crate::cli::CRASH.into()))
 }
 

@@ -56,6 +56,7 @@ pub fn node_name(node: NodeId, cluster: ClusterId) -> String {
 /// The program's crypto provider: ring, which needs only a C compiler to build. AES-128 is preferred for speed, since
 /// the mesh encrypts many short messages.
 pub fn provider() -> Arc<CryptoProvider> {
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, a limit that the manual states")]
     let mut provider = rustls::crypto::ring::default_provider();
     provider.cipher_suites.sort_by_key(|s| s.suite() != rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)

@@ -165,7 +165,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Asks the peers in turn. This is how a node learns that it was removed.
     pub(super) async fn fetch_when_unpolled(self: Arc<Self>) {
-        for turn in 0.. {
+        for turn in 0..=usize::MAX {
             timer::sleep(FETCH_AFTER).await;
             let is_polled = self.state().polled_at.is_some_and(|at| at.elapsed() < FETCH_AFTER);
             if is_polled || self.meta().is_leader() {
@@ -173,7 +173,7 @@ impl<M: Machine> Cluster<M> {
             }
             let view = self.host.view();
             let peers: Vec<NodeId> = view.storage.iter().copied().filter(|id| self.host.mesh.connected(*id)).collect();
-            let Some(at) = usize::checked_rem(turn, peers.len()) else { continue };
+            let Some(at) = turn.checked_rem(peers.len()) else { continue };
             let request = Request::Fetch { known: view.topology.version };
             if let Some(Response::Topology(Some(topology))) =
                 self.ask_peer(peers[at], &request, self.poll_timeout()).await

@@ -26,7 +26,7 @@ impl Cell {
                 self.market(terms.place_market).filter(|place| fits(place)).ok_or(Refusal::InvalidPlaceMarket)?;
             }
         }
-        let epoch = Some(market.trading_epoch()).filter(|_| self.format >= format::BOOK_SAFEGUARDS);
+        let epoch = (self.format >= format::BOOK_SAFEGUARDS).then_some(market.trading_epoch());
         let listing = self.listing_mut(id);
         listing.supplement.ceilings_epoch = epoch.unwrap_or_default();
         // Prices from before a pause or another source must not come back.

@@ -33,11 +33,10 @@ pub(crate) async fn keep_peers(cluster: Arc<Cluster<Cell>>, mesh: Arc<Mesh>, ove
         }
     };
     let call = async {
-        for round in 0.. {
+        for round in (0..ABSENT_ROUNDS).cycle() {
             tokio::time::sleep(INTERVAL).await;
             let topology = host.topology();
-            let is_due =
-                |id: &NodeId| !mesh.connected(*id) && (round % ABSENT_ROUNDS == 0 || !topology.nodes[id].is_absent);
+            let is_due = |id: &NodeId| !mesh.connected(*id) && (round == 0 || !topology.nodes[id].is_absent);
             let due = peers(&topology).into_iter().filter(|(id, _)| is_due(id));
             join_all(due.map(|(id, address)| introduce(&cluster, &mesh, id, address))).await;
         }

@@ -2,7 +2,6 @@
 
 use std::{
     collections::VecDeque,
-    convert::Infallible,
     sync::{Arc, PoisonError},
     time::Duration,
 };
@@ -29,7 +28,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
     // Oldest first. Dropping a sender aborts its handshake; a finished handshake closes the channel.
-    let mut in_progress: VecDeque<oneshot::Sender<Infallible>> = VecDeque::new();
+    let mut in_progress: VecDeque<oneshot::Sender<!>> = VecDeque::new();
     while let Some(incoming) = mesh.endpoint.accept().await {
         in_progress.retain(|slot| !slot.is_closed());
         if in_progress.len() > RETRY_THRESHOLD && !incoming.remote_address_validated() {

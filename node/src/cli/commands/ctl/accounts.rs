@@ -194,6 +194,7 @@ async fn create(
 }
 
 /// Retried with `accounts deposit`, because repeating `accounts create` would create another account.
+#[expect(clippy::result_large_err, reason = "a command fails once")]
 async fn first_deposit(session: &Session<'_>, account: AccountId, amount: Minor) -> Result<(), Failure> {
     let reference = session.reference(None);
     let deposit = session.invocation.with_command(&["accounts", "deposit", &account.to_string(), &amount.to_string()]);

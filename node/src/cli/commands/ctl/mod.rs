@@ -517,6 +517,7 @@ pub(crate) async fn run_line(CtlLine(args, reason): CtlLine, entropy: &dyn Entro
 }
 
 /// Runs the command that was parsed from `words`, and explains its failure. Calls `notice` once if a write is slow.
+#[expect(clippy::result_large_err, reason = "a command fails once")]
 async fn attempt(
     targets: &[Target],
     args: CtlArgs,

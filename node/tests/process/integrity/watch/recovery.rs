@@ -98,7 +98,7 @@ async fn the_watcher_rereads_a_week_keeps_unfiled_cases_and_outlives_its_cursor(
         watcher.stop().await;
         let mut node = node();
         let subjects: Vec<_> = node.cases.drain(..).map(|case| case["account"].as_u64().unwrap()).collect();
-        (node.asked.drain(..).collect::<Vec<_>>().join(" "), subjects)
+        (std::mem::take(&mut node.asked).join(" "), subjects)
     };
 
     // The first dump is too old to report, but its book still gives the fair price of the second.

@@ -1,7 +1,6 @@
 //! Serves the fake provider's books over HTTP/1.1 on loopback, and sends its webhooks.
 
 use std::{
-    convert::Infallible,
     io,
     net::Ipv4Addr,
     path::{Path, PathBuf},
@@ -173,7 +172,7 @@ impl Shared {
         self.state.lock().expect("the fake provider's lock is not poisoned")
     }
 
-    async fn respond(self: Arc<Self>, request: Request<Incoming>) -> Result<Reply, Infallible> {
+    async fn respond(self: Arc<Self>, request: Request<Incoming>) -> Result<Reply, !> {
         let (head, body) = request.into_parts();
         let path: Vec<&str> = head.uri.path().split('/').skip(1).collect();
         let is_api = path.first() == Some(&"payments");

@@ -12,7 +12,6 @@ mod producer;
 mod records;
 
 use std::{
-    convert::Infallible,
     sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
@@ -52,7 +51,7 @@ pub enum SinkError {
 ///
 /// # Errors
 /// When the nodes or the brokers cannot be reached at the start, and on any error that a retry cannot cure.
-pub async fn run(targets: &[Target], destination: &Destination) -> Result<Infallible, SinkError> {
+pub async fn run(targets: &[Target], destination: &Destination) -> Result<!, SinkError> {
     let Origin { cluster, cells, .. } = origin(targets).await?;
     // Each cell has a stream and up to three connections to brokers.
     descriptors::for_clients(4 * usize::from(cells));
@@ -132,7 +131,7 @@ impl Sink<'_> {
         Ok(Partition { cell, producer, cursor })
     }
 
-    async fn keep_copying(&self, mut partition: Partition) -> Result<Infallible, SinkError> {
+    async fn keep_copying(&self, mut partition: Partition) -> Result<!, SinkError> {
         let cell = partition.cell;
         loop {
             let Err(error) = self.copy(partition).await;
@@ -141,7 +140,7 @@ impl Sink<'_> {
         }
     }
 
-    async fn copy(&self, Partition { cell, producer, cursor }: Partition) -> Result<Infallible, SinkError> {
+    async fn copy(&self, Partition { cell, producer, cursor }: Partition) -> Result<!, SinkError> {
         let query = Query { cursor: Some(cursor), cells: vec![cell], ..Query::default() };
         let mut batches = Batches::new(Follower::new(self.targets, &query)?, &self.cluster);
         loop {
@@ -152,7 +151,7 @@ impl Sink<'_> {
         }
     }
 
-    async fn log_progress(&self) -> Infallible {
+    async fn log_progress(&self) -> ! {
         let mut total = 0;
         loop {
             sleep(PROGRESS_EVERY).await;

@@ -1,7 +1,6 @@
 //! Serves a [`Witness`] over HTTP/1.1, at `POST /add-checkpoint` and `GET /ORIGIN_HASH/checkpoint`.
 
 use std::{
-    convert::Infallible,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -51,7 +50,7 @@ pub async fn serve(listener: TcpListener, witness: Witness) {
     }
 }
 
-async fn respond(witness: &Mutex<Witness>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
+async fn respond(witness: &Mutex<Witness>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, !> {
     let (head, body) = request.into_parts();
     let lock = || witness.lock().expect("the witness's lock is not poisoned");
     let cosigned = match (head.method, &Vec::from_iter(head.uri.path().rsplit('/').take(2))[..]) {

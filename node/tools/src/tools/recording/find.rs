@@ -177,7 +177,7 @@ impl Finder {
         let mut archive = ZipArchive::new(BufReader::new(extent.open()?)).map_err(zip_error)?;
         for index in 0..archive.len() {
             self.check_count()?;
-            let name = member_name(name, archive.name_for_index(index).unwrap_or_default());
+            let name = member_name(name, &archive.name_for_index(index).and_then(Result::ok).unwrap_or_default());
             match archive.by_index(index) {
                 Ok(member) if member.is_dir() => {}
                 Ok(member) if member.is_symlink() => self.skip(name, "it is not a regular file"),

@@ -1,6 +1,6 @@
 //! Answers a connection's requests, and owns its login and subscriptions.
 
-use std::{convert::Infallible, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use stakehold_actors::{
     api::{ApiError, Principal},
@@ -88,7 +88,7 @@ pub async fn run(
 }
 
 impl Session<'_> {
-    async fn serve(&mut self, input: &mut (impl AsyncBufRead + Unpin)) -> Result<Infallible, Failure> {
+    async fn serve(&mut self, input: &mut (impl AsyncBufRead + Unpin)) -> Result<!, Failure> {
         loop {
             let is_subscribed = self.subscriptions.iter().any(Option::is_some);
             let (id, request) = request::parse(&next_line(input, is_subscribed).await?)?;

@@ -30,7 +30,7 @@ pub(super) fn nodes(members: &Members) -> String {
         ]);
     }
     let removed = members.nodes.iter().filter(|node| node.state == NodeState::Removed).map(|node| node.node);
-    let removed = Some(list(removed)).filter(|_| members.present().count() < members.nodes.len());
+    let removed = (members.present().count() < members.nodes.len()).then(|| list(removed));
     let tokens = Some(members.join_tokens.len()).filter(|count| *count > 0).map(|count| format!("{count} usable"));
     let facts = show::facts(&show::known([("Removed", removed), ("Join tokens", tokens)]));
     format!("{table}\n{facts}{}", summary(members))

@@ -1,6 +1,6 @@
 //! Serves the watcher's own metrics.
 
-use std::{convert::Infallible, time::Duration};
+use std::time::Duration;
 
 use hyper::{Response, header::CONTENT_TYPE, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
@@ -16,8 +16,8 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub type Metric = (&'static str, &'static str, u64);
 
 /// Answers any path, one connection at a time.
-pub async fn serve<const N: usize>(listener: Option<&TcpListener>, read: impl Fn() -> [Metric; N]) -> Infallible {
-    let Some(listener) = listener else { return std::future::pending().await };
+pub async fn serve<const N: usize>(listener: Option<&TcpListener>, read: impl Fn() -> [Metric; N]) -> ! {
+    let Some(listener) = listener else { std::future::pending().await };
     let describe = |(name, help, value): Metric| {
         let (kind, name) =
             (if name.ends_with("_total") { "counter" } else { "gauge" }, format!("stakehold_watch_{name}"));

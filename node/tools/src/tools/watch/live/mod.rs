@@ -17,7 +17,6 @@ mod store;
 
 use std::{
     cell::{Cell, RefCell},
-    convert::Infallible,
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
@@ -186,7 +185,7 @@ impl Watcher<'_> {
         }
     }
 
-    async fn file(&self) -> Result<Infallible, WatchError> {
+    async fn file(&self) -> Result<!, WatchError> {
         let mut filer = Filer::new(self.nodes);
         loop {
             // The alert stays in the state until the cluster has answered.
@@ -209,7 +208,7 @@ impl Watcher<'_> {
         }
     }
 
-    async fn sample(&self) -> Infallible {
+    async fn sample(&self) -> ! {
         let mut sampler = Sampler::new(self.nodes);
         loop {
             if let Some(rates) = sampler.sample().await {
@@ -221,7 +220,7 @@ impl Watcher<'_> {
         }
     }
 
-    async fn keep_saving(&self) -> Infallible {
+    async fn keep_saving(&self) -> ! {
         let counts = || {
             let Saved { detectors, unfiled, .. } = &*self.saved.borrow();
             (detectors.events(), detectors.evicted(), unfiled.len())

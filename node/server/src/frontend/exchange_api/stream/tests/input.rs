@@ -22,7 +22,7 @@ use crate::{
 
 #[tokio::test(start_paused = true)]
 async fn bad_bytes_close_the_connection_with_their_code() {
-    let (node, long) = (Exchange::new().node(), [b"{\"op\":\"", &[b'x'].repeat(10 << 20)[..], b"\"}\r\n"].concat());
+    let (node, long) = (Exchange::new().node(), [b"{\"op\":\"", &b"x".repeat(10 << 20)[..], b"\"}\r\n"].concat());
     let deep = format!("{{\"op\":{}{}}}\n", "[".repeat(30_000), "]".repeat(30_000));
     let cases: [(&[u8], _); 9] = [
         (b"", "TIMEOUT"),

@@ -66,7 +66,7 @@ impl Cheat<'_> {
     /// Informed money shifts a runner's chance by `shift` within 1 to 15 minutes. The market is a copy of one of the
     /// runner's recorded books before play, quoted anew every 10 s.
     pub(super) fn move_odds(&mut self, shift: f64) {
-        let quoted = |trade: &Trade| Some((trade.at, trade.best.0?, trade.best.1?)).filter(|_| !trade.in_play);
+        let quoted = |trade: &Trade| (!trade.in_play).then_some((trade.at, trade.best.0?, trade.best.1?));
         let books: Vec<_> = self.tape.trades.iter().filter_map(quoted).collect();
         let Some(&(start, lay, back)) = self.dice.pick(&books) else { return };
         let (market, length_ms) = (self.script.new_id(), self.dice.scale(1.0, 15.0) * MINUTE_MS as f64);
