@@ -23,7 +23,7 @@ use openraft::{
     ServerState, SnapshotPolicy,
     errors::{RPCError, ReplicationClosed, StreamingError},
     network::RPCOption,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse},
     storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine},
     vote::RaftLeaderId,
 };
@@ -37,9 +37,10 @@ type Leader = <<Types as RaftTypeConfig>::LeaderId as RaftLeaderId>::Committed;
 type LogId = openraft::LogId<Leader>;
 type Entry = <Types as RaftTypeConfig>::Entry;
 type Vote = <Types as RaftTypeConfig>::Vote;
-type Membership = openraft::StoredMembership<Leader, u64, EmptyNode>;
-type SnapshotMeta = openraft::SnapshotMeta<Leader, u64, EmptyNode>;
-type Snapshot = openraft::Snapshot<Leader, u64, EmptyNode, ()>;
+type Members = <Types as RaftTypeConfig>::Membership;
+type Membership = openraft::StoredMembership<Leader, Members>;
+type SnapshotMeta = openraft::SnapshotMeta<Leader, Members>;
+type Snapshot = openraft::Snapshot<Leader, Members, ()>;
 
 static REPLICAS: OnceLock<BTreeMap<u64, Raft>> = OnceLock::new();
 
@@ -188,9 +189,9 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         if request.entries.is_empty() {
-            return Ok(AppendEntriesResponse::Success);
+            return Ok(Ok(request.prev_log_id));
         }
         Ok(self.replica().append_entries(request).await.expect("no replica stops"))
     }

@@ -181,6 +181,8 @@ pub(crate) struct Engine {
     silent: AtomicBool,
     /// Whether, at the last heartbeat, this replica led with an expired lease.
     lapsed: AtomicBool,
+    /// Whether this founder still waits for its turn to campaign. See [`founding`].
+    founding: AtomicBool,
 }
 
 impl fmt::Debug for Engine {
@@ -202,6 +204,7 @@ impl Engine {
         let Start { cell, id, timing, leases, links, log, founders, snapshots, archive, replica, entropy } = start;
         Box::pin(async move {
             let (mut config, log, answers) = (config(cell, &timing)?, log?, links.answers.clone());
+            let founding = AtomicBool::new(founders.is_some());
             if let Some(founders) = founders {
                 log.begin_with(founding::first_entry(founders));
                 config.enable_elect = false;
@@ -226,6 +229,7 @@ impl Engine {
                 commit_lag: Mutex::default(),
                 silent: AtomicBool::new(false),
                 lapsed: AtomicBool::new(false),
+                founding,
             })
         })
     }
@@ -395,6 +399,10 @@ impl Engine {
         self.last_leader().1.elapsed() > longer_than && !self.members().is_quorum(&self.heard(longer_than))
     }
 
+    fn vote(&self) -> types::RaftVote {
+        self.raft.server_metrics().borrow_watched().vote
+    }
+
     fn last_leader(&self) -> MutexGuard<'_, (RaftId, Instant)> {
         self.last_leader.lock().expect("no code that holds this lock panics")
     }
@@ -434,7 +442,7 @@ impl Engine {
                 }
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
-            Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|request| {
+            Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body, self.vote()).map(|request| {
                 let mesh = mesh.clone();
                 Box::pin(async move {
                     let response = match kind {
@@ -506,12 +514,10 @@ fn append(
     waiting: Arc<()>,
 ) -> Answer {
     Box::pin(async move {
-        let prev = request.prev_log_id;
-        let last = request.entries.last().map(|e| e.log_id).or(prev);
         let response = raft.append_entries(request).await;
         mesh.reply(reply, |to| {
             if let Ok(response) = response {
-                codec::put_append_reply(to, &response.into_stream_result(prev, last));
+                codec::put_append_reply(to, &response);
             }
         });
         drop(waiting);
@@ -561,7 +567,8 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         // Effectively unlimited: `transfer` times out on lack of progress instead.
         install_snapshot_timeout: ms(Duration::from_secs(24 * 3600)),
         max_payload_entries: 64,
-        backoff: "20ms 40ms 80ms ...500ms".into(),
+        // See `heartbeat`.
+        enable_tick: false,
         ..openraft::Config::default()
     };
     config.validate().map_err(|e| e.to_string())

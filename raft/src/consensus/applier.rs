@@ -15,7 +15,7 @@ use std::{
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream::BoxStream};
 use openraft::{
-    EmptyNode, EntryPayload, RaftSnapshotBuilder,
+    EntryPayload, RaftSnapshotBuilder,
     storage::{EntryResponder, RaftStateMachine},
 };
 
@@ -23,12 +23,12 @@ use super::{
     body::Body,
     codec,
     state::LogPosition,
-    types::{LogId, Payload, Snapshot, SnapshotMeta, StoredMembership, Types},
+    types::{LogId, Membership, Payload, Snapshot, SnapshotMeta, StoredMembership, Types},
 };
 use crate::{
     archive::Archive,
     history::History,
-    ids::{CellId, RaftId},
+    ids::CellId,
     limit,
     machine::Chunks,
     pieces, reached, seldom,
@@ -36,7 +36,7 @@ use crate::{
     timer,
 };
 
-pub(super) type Entry = EntryPayload<Payload, RaftId, EmptyNode>;
+pub(super) type Entry = EntryPayload<Payload, Membership>;
 
 /// Replaces a replica's state with a decoded snapshot.
 pub(super) type Install = Box<dyn FnOnce(&SnapshotMeta) + Send>;
@@ -339,7 +339,7 @@ mod tests {
         cell_set::{CellSet, Split, Steps},
         consensus::{Shared, Watched, Watcher},
         disk::{Faults, MemDisk},
-        ids::NodeId,
+        ids::{NodeId, RaftId},
         machine::Stamp,
         replica::tests::{Counter, cell},
     };

@@ -1,5 +1,5 @@
 //! Wire and disk encodings of openraft's types. They are independent of openraft's own serialisation, which can change
-//! between its alpha releases.
+//! between its releases.
 //!
 //! An entry's body is a kind byte followed by nothing (blank), a batch (postcard, see [`crate::replica::Batch`]), a
 //! membership or a split. Integers are little-endian. Decoders return `None` for malformed input and never panic.
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::{Buf, Bytes};
 use openraft::{
     EmptyNode, EntryPayload,
-    raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse},
     vote::{RaftLeaderId, leader_id_std},
 };
 use serde::{Deserialize, Serialize};
@@ -196,28 +196,29 @@ pub(crate) fn take_append(from: &mut Bytes) -> Option<AppendEntriesRequest<Types
     Some(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit })
 }
 
-pub(crate) fn put_append_reply(to: &mut Vec<u8>, reply: &StreamAppendResult<Types>) {
+pub(crate) fn put_append_reply(to: &mut Vec<u8>, reply: &AppendResult<Types>) {
     match reply {
         Ok(matching) => {
             to.push(0);
             put_optional_log_id(to, matching.as_ref());
         }
-        Err(StreamAppendError::Conflict(id)) => {
+        // The leader finds the common prefix with its own probe.
+        Err(AppendError::Conflict { log_id, hint: _ }) => {
             to.push(1);
-            put_log_id(to, id);
+            put_log_id(to, log_id);
         }
-        Err(StreamAppendError::HigherVote(vote)) => {
+        Err(AppendError::HigherVote(vote)) => {
             to.push(2);
             put_vote(to, vote);
         }
     }
 }
 
-pub(crate) fn take_append_reply(from: &mut Bytes) -> Option<StreamAppendResult<Types>> {
+pub(crate) fn take_append_reply(from: &mut Bytes) -> Option<AppendResult<Types>> {
     match from.try_get_u8().ok()? {
         0 => Some(Ok(take_optional_log_id(from)?)),
-        1 => Some(Err(StreamAppendError::Conflict(take_log_id(from)?))),
-        2 => Some(Err(StreamAppendError::HigherVote(take_vote(from)?))),
+        1 => Some(Err(AppendError::Conflict { log_id: take_log_id(from)?, hint: None })),
+        2 => Some(Err(AppendError::HigherVote(take_vote(from)?))),
         _ => None,
     }
 }
@@ -225,12 +226,15 @@ pub(crate) fn take_append_reply(from: &mut Bytes) -> Option<StreamAppendResult<T
 pub(crate) fn put_vote_request(to: &mut Vec<u8>, request: &VoteRequest<Types>) {
     put_vote(to, &request.vote);
     put_optional_log_id(to, request.last_log_id.as_ref());
-    to.push(u8::from(request.leadership_transfer));
+    to.push(u8::from(request.leadership_transfer_from.is_some()));
 }
 
-pub(crate) fn take_vote_request(from: &mut Bytes) -> Option<VoteRequest<Types>> {
-    let mut request = VoteRequest::new(take_vote(from)?, take_optional_log_id(from)?);
-    request.leadership_transfer = take_bool(from)?;
+/// Decodes a request for a voter whose vote is `own`. A leadership transfer is sent as a flag. Its candidate campaigns in
+/// the term after that of the leader that chose it, so the transfer overrides only that leader's lease.
+pub(crate) fn take_vote_request(from: &mut Bytes, own: RaftVote) -> Option<VoteRequest<Types>> {
+    let mut request = VoteRequest::<Types>::new(take_vote(from)?, take_optional_log_id(from)?);
+    let follows_predecessor = own.committed && request.vote.leader_id.term.checked_sub(1) == Some(own.leader_id.term);
+    request.leadership_transfer_from = (take_bool(from)? && follows_predecessor).then_some(own);
     Some(request)
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Invariant: the entry equals the one that openraft would write, so that older versions can take part in founding.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
 use openraft::{EntryPayload, async_runtime::WatchReceiver};
 
@@ -32,6 +32,6 @@ impl Engine {
             // No pre-vote is needed, since term 1 cannot depose a leader. Fails only if the group has stopped.
             let _ = self.raft.trigger().elect(false).await;
         }
-        self.raft.runtime_config().elect(true);
+        self.founding.store(false, Ordering::Relaxed);
     }
 }

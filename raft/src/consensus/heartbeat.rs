@@ -1,8 +1,7 @@
-//! Sends a group's heartbeats and enables openraft's ticks only when needed.
+//! Sends a group's heartbeats and enables openraft's election timer only when needed.
 //!
-//! By default openraft wakes each replica five times per heartbeat interval, at its own phase, to send heartbeats and
-//! check the election timeout. Here all groups of a node beat together instead, so their heartbeats to a peer share a
-//! frame, as do the replies. A replica ticks only while it misses its leader.
+//! By default each leader sends heartbeats at its own phase. Here all groups of a node beat together instead, so their
+//! heartbeats to a peer share a frame, as do the replies. A replica may campaign only while it misses its leader.
 //!
 //! A leader suspends its heartbeats (is *silent*) in two cases:
 //!
@@ -15,7 +14,7 @@
 //! A follower waits out its leader's lease and then an election timeout, which gives a busy leader time to return. If
 //! the leader [seems dead](Transport::seems_dead), it waits only for the lease. Voters enforce the lease either way.
 //!
-//! Invariant: ticks resume before a follower's election timeout, because no replica campaigns without them.
+//! Invariant: the election timer is enabled before a follower's election timeout.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
@@ -25,7 +24,7 @@ use tokio::time::Instant;
 use super::Engine;
 use crate::{ids::RaftId, reached, seam::Transport, timer};
 
-/// Heartbeat intervals without an append after which ticks resume. A leader skips a heartbeat only after an append.
+/// Heartbeat intervals without an append after which the leader is missed. A leader skips a heartbeat only after an append.
 const MISSED_AFTER: u32 = 2;
 /// Election timeouts for which an unanswered leader keeps sending heartbeats. It is then silent for twice as long:
 /// enough for in-flight messages to arrive, its lease to expire and other replicas to campaign.
@@ -55,7 +54,11 @@ impl Engine {
                     leader != Some(by) || (silent && !self.may_be_silent(by, at.elapsed()))
                 }
             };
-            self.raft.runtime_config().tick(missed);
+            let (config, may_campaign) = (self.raft.runtime_config(), missed && !self.founding.load(Ordering::Relaxed));
+            // Setting it wakes openraft's core.
+            if config.is_elect_enabled() != may_campaign {
+                config.elect(may_campaign);
+            }
             let leads = state == ServerState::Leader;
             let lapsed = leads && !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election));
             self.lapsed.store(lapsed, Ordering::Relaxed);

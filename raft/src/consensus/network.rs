@@ -20,8 +20,8 @@ use openraft::{
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
     network::{Backoff, RPCOption},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError, StreamAppendResult,
-        TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
 };
 use tokio::time::Instant;
@@ -77,7 +77,11 @@ impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
     async fn new_client(&mut self, target: RaftId, _node: &EmptyNode) -> Link {
-        Link { links: self.links.clone(), target, probe: Probe::New(self.log.clone()) }
+        Link { links: self.links.clone(), target, probe: Probe::New(self.log.clone()), for_heartbeats: false }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: RaftId, node: &EmptyNode) -> Link {
+        Link { for_heartbeats: true, ..self.new_client(target, node).await }
     }
 }
 
@@ -85,6 +89,8 @@ pub(crate) struct Link {
     links: Links,
     target: RaftId,
     probe: Probe,
+    /// openraft sends no heartbeat while the previous one is unanswered, so such a link waits for only one interval.
+    for_heartbeats: bool,
 }
 
 fn lost(why: Lost) -> RPCError<Types> {
@@ -99,7 +105,7 @@ fn unanswered(what: &str) -> RPCError<Types> {
 }
 
 /// The result of one append.
-type Appended = Result<StreamAppendResult<Types>, RPCError<Types>>;
+type Appended = Result<AppendResult<Types>, RPCError<Types>>;
 
 impl Link {
     fn pipeline<S>(&self, input: S) -> Pipeline<'_, S> {
@@ -130,7 +136,7 @@ impl Link {
         for answer in answers {
             match answer {
                 Ok(Ok(matching)) => found = matching,
-                Ok(Err(StreamAppendError::Conflict(_))) => {}
+                Ok(Err(AppendError::Conflict { .. })) => {}
                 failure => return stream::iter([failure]).boxed(),
             }
         }
@@ -176,14 +182,9 @@ impl Link {
 impl RaftNetworkV2<Types> for Link {
     type SnapshotData = Body;
 
-    async fn append_entries(
-        &mut self,
-        rpc: AppendEntriesRequest<Types>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    async fn append_entries(&mut self, rpc: AppendEntriesRequest<Types>, option: RPCOption) -> Appended {
         let mut answer = self.call(Kind::Append, option.soft_ttl(), |to| codec::put_append(to, &rpc)).await?;
-        let result = codec::take_append_reply(&mut answer).ok_or_else(|| unanswered("an append"))?;
-        Ok(AppendEntriesResponse::from(result))
+        codec::take_append_reply(&mut answer).ok_or_else(|| unanswered("an append"))
     }
 
     fn stream_append<'s, S>(
@@ -194,10 +195,14 @@ impl RaftNetworkV2<Types> for Link {
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
-        let answers = match self.probe {
+        let limit = self.for_heartbeats.then_some(self.links.heartbeat);
+        let mut answers = match self.probe {
             Probe::Over => self.pipeline(input).boxed(),
             _ => self.probe_and_stream(input).flatten_stream().boxed(),
         };
+        if let Some(limit) = limit {
+            answers = answers.take_until(timer::sleep(limit)).boxed();
+        }
         async move { Ok(answers) }.boxed()
     }
 
@@ -387,7 +392,7 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
             Ok(mut bytes) => codec::take_append_reply(&mut bytes).ok_or_else(|| unanswered("an append")),
             Err(why) => Err(lost(why)),
         };
-        if matches!(item, Ok(Ok(_) | Err(StreamAppendError::Conflict(_)))) {
+        if matches!(item, Ok(Ok(_) | Err(AppendError::Conflict { .. }))) {
             this.link.links.answers.answered(this.link.target, sent);
         }
         this.failed = !matches!(item, Ok(Ok(_)));
@@ -426,7 +431,7 @@ mod tests {
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
-        Link { links, target: RaftId::new(NodeId(2), 0), probe: Probe::Over }
+        Link { links, target: RaftId::new(NodeId(2), 0), probe: Probe::Over, for_heartbeats: false }
     }
 
     fn without_entries((prev, committed): (u64, u64)) -> AppendEntriesRequest<Types> {
@@ -457,6 +462,15 @@ mod tests {
         let mut answers = link.stream_append(input, option).await.expect("it is connected");
         assert!(matches!(timer::timeout(timeout * 2 * MAX_EXTENSIONS, answers.next()).await, Ok(Some(Err(_)))));
         assert!(began.elapsed() > timeout * MAX_EXTENSIONS, "in virtual time");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_unanswered_heartbeat_ends_when_the_next_is_due() {
+        let (mut link, began) = (Link { for_heartbeats: true, ..link() }, Instant::now());
+        let (every, input) = (link.links.heartbeat, stream::iter([without_entries((0, 0))]));
+        let mut answers = link.stream_append(input, RPCOption::new(every)).await.expect("it is connected");
+        assert!(answers.next().await.is_none());
+        assert!((every..every * 2).contains(&began.elapsed()), "in virtual time");
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,6 +1,6 @@
 //! tokio for openraft, with randomness from the seam.
 //!
-//! openraft draws election timeouts and tick phases from `thread_rng()`. Here it comes from the
+//! openraft draws election timeouts from `thread_rng()`. Here it comes from the
 //! node's [`Entropy`], which a task-local carries from each task to those it spawns: several nodes
 //! can live in one runtime, and a seed decides everything.
 
@@ -46,8 +46,7 @@ impl TryRng for NodeRng {
 /// A timer, or a single yield for the 1 µs sleep in which openraft batches flush notifications. A tokio timer would
 /// round that up to a millisecond.
 ///
-/// Invariant: no other sleep wakes early. openraft schedules ticks on a fixed grid, so an early tick would immediately
-/// be followed by another for the same instant.
+/// Invariant: no other sleep wakes early. openraft would find its deadline still ahead, and sleep again at once.
 pub(crate) enum Sleep {
     Yield { asked: tokio::time::Instant, deadline: tokio::time::Instant, yielded: bool },
     Timer(Pin<Box<timer::Sleep>>),

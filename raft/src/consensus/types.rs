@@ -5,7 +5,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use openraft::{
-    EmptyNode, RaftTypeConfig,
+    ChangeMembers, EmptyNode, RaftTypeConfig,
     impls::{BoxedErrorSource, Entry, EntryPayload, InlineBatch, Vote, leader_id_std},
     raft::responder::Responder,
     vote::RaftLeaderId,
@@ -51,7 +51,9 @@ impl RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = leader_id_std::LeaderId<u64, RaftId>;
     type Vote = Vote<Self::LeaderId>;
-    type Payload = EntryPayload<Payload, RaftId, EmptyNode>;
+    type Membership = Membership;
+    type MembershipEdit = ChangeMembers<RaftId, EmptyNode>;
+    type Payload = EntryPayload<Payload, Membership>;
     type Entry = Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = SeededRuntime;
     type Responder<T>
@@ -71,6 +73,6 @@ pub(crate) type LogId = openraft::LogId<CommittedLeaderId>;
 pub(crate) type RaftVote = <Types as RaftTypeConfig>::Vote;
 pub(crate) type RaftEntry = <Types as RaftTypeConfig>::Entry;
 pub(crate) type Membership = openraft::Membership<RaftId, EmptyNode>;
-pub(crate) type StoredMembership = openraft::StoredMembership<CommittedLeaderId, RaftId, EmptyNode>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<CommittedLeaderId, RaftId, EmptyNode>;
-pub(crate) type Snapshot = openraft::Snapshot<CommittedLeaderId, RaftId, EmptyNode, Body>;
+pub(crate) type StoredMembership = openraft::StoredMembership<CommittedLeaderId, Membership>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<CommittedLeaderId, Membership>;
+pub(crate) type Snapshot = openraft::Snapshot<CommittedLeaderId, Membership, Body>;

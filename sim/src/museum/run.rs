@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 75] = [
+const PLANS: [&str; 74] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -87,7 +87,6 @@ const PLANS: [&str; 75] = [
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/stream-whose-entries-are-purged-ends.plan"),
     include_str!("../../corpus/suspension-ends-an-order-that-the-last-leader-had.plan"),
-    include_str!("../../corpus/tick-does-not-spin-before-its-line.plan"),
     include_str!("../../corpus/token-that-was-recorded-twice-is-not-given-out.plan"),
     include_str!("../../corpus/what-was-under-way-may-be-done.plan"),
 ];

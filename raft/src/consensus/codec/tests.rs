@@ -27,7 +27,7 @@ fn entries() -> Vec<RaftEntry> {
     let batch = Bytes::from_static(&[BATCH, 0, 0, 0, 0, 0]);
     let payloads = [EntryPayload::Blank, EntryPayload::Normal(Payload(batch)), EntryPayload::Membership(membership())];
     // Fails to compile if openraft adds a payload kind, which must then be added above.
-    let _: fn(&EntryPayload<Payload, RaftId, EmptyNode>) = |payload| match payload {
+    let _: fn(&EntryPayload<Payload, Membership>) = |payload| match payload {
         EntryPayload::Blank | EntryPayload::Normal(_) | EntryPayload::Membership(_) => (),
     };
     (1_000..).zip(payloads).map(|(index, payload)| RaftEntry { log_id: log_id(7, index), payload }).collect()
@@ -79,6 +79,18 @@ fn disk_encoding_is_stable() {
 }
 
 #[test]
+fn a_transfer_overrides_only_the_lease_of_the_previous_terms_leader() {
+    let leader = |term| RaftVote::new_committed(term, id(1, 0));
+    let mut request = VoteRequest::new(RaftVote::new(8, id(2, 0)), None);
+    request.leadership_transfer_from = Some(leader(7));
+    let mut bytes = Vec::new();
+    put_vote_request(&mut bytes, &request);
+    let overrides = |own| take_vote_request(&mut bytes.clone().into(), own).unwrap().leadership_transfer_from.is_some();
+    let voters = [leader(7), leader(6), leader(8), RaftVote::new(7, id(1, 0))];
+    assert_eq!(voters.map(overrides), [true, false, false, false]);
+}
+
+#[test]
 fn wire_encoding_is_stable() {
     check("voters.txt", include_str!("../../../tests/golden/voters.txt"), |lines| {
         round_trip(lines, "target", &id(2, 1_700_000_000), |to, id| put_target(to, *id), take_target);
@@ -98,16 +110,17 @@ fn wire_encoding_is_stable() {
         let replies = [
             ("appended", Ok(Some(log_id(7, 1_002)))),
             ("appended to nothing", Ok(None)),
-            ("conflict", Err(StreamAppendError::Conflict(log_id(7, 999)))),
-            ("higher vote", Err(StreamAppendError::HigherVote(vote(false)))),
+            ("conflict", Err(AppendError::Conflict { log_id: log_id(7, 999), hint: None })),
+            ("higher vote", Err(AppendError::HigherVote(vote(false)))),
         ];
         for (name, reply) in replies {
             round_trip(lines, name, &reply, put_append_reply, take_append_reply);
         }
-        for (name, leadership_transfer) in [("vote request", false), ("vote request of a successor", true)] {
+        let leader = RaftVote::new_committed(0x0102_0303, id(1, 0));
+        for (name, transfer_from) in [("vote request", None), ("vote request of a successor", Some(leader))] {
             let mut request = VoteRequest::new(vote(false), Some(log_id(7, 1_000)));
-            request.leadership_transfer = leadership_transfer;
-            round_trip(lines, name, &request, put_vote_request, take_vote_request);
+            request.leadership_transfer_from = transfer_from;
+            round_trip(lines, name, &request, put_vote_request, |from| take_vote_request(from, leader));
         }
         for (name, granted) in [("vote granted", true), ("vote refused", false)] {
             let response = VoteResponse::new(vote(false), Some(log_id(7, 1_000)), granted);

@@ -1,6 +1,6 @@
 //! Tracks whether peers reply within a heartbeat interval.
 //!
-//! openraft waits for a heartbeat's reply only until the next is due. With a longer round trip, followers still hear
+//! A leader waits for a heartbeat's reply only until the next is due. With a longer round trip, followers still hear
 //! the leader and elect no other, but the leader sees no quorum and refuses every write. Such a cluster looks healthy
 //! from outside, so this module detects the condition. If only some links are slow, they count as
 //! [broken](super::reach).

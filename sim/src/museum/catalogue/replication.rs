@@ -331,8 +331,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An answer that was long on its way counts for what was sent since: a deposed leader answers a read." },
     Exhibit { name: "link.backs_off_for_long", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[ShortHanded],
         what: "The longer a follower was away, the longer it takes until its leader tries him again." },
-    Exhibit { name: "tick.before_its_line", layer: "consensus", level: Plan, oracle: "Crash", also: &[], needs: &[],
-        what: "A sleep that is nearly over is over: consensus ticks for the same moment, and again." },
     Exhibit { name: "round.of_nothing", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[],
         what: "A leader proposes entries although nobody wants anything." },
     Exhibit { name: "round.due_acknowledgement_lost", layer: "streams", level: Plan, oracle: "L1", also: &[], needs: &[],
