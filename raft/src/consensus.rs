@@ -4,7 +4,7 @@
 //! handles peers' RPCs. [`config`] explains the openraft settings.
 //!
 //! - Storage: [`log`], [`applier`], [`state`], [`body`], [`shipping`], [`stored`].
-//! - Replication: [`network`], [`probe`], [`backlog`], [`transfer`], [`commit_lag`].
+//! - Replication: [`network`], [`backlog`], [`transfer`], [`commit_lag`].
 //! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
 //! - Membership: [`founding`], [`members`], [`offspring`].
 //! - Adapters: [`types`], [`codec`], [`runtime`].
@@ -25,7 +25,6 @@ mod log;
 mod members;
 mod network;
 mod offspring;
-mod probe;
 #[cfg(feature = "simulation")]
 mod report;
 mod runtime;
@@ -210,8 +209,7 @@ impl Engine {
                 config.enable_elect = false;
             }
             let applier = applier::Applier::new(cell, replica, (snapshots, archive));
-            let network = network::Network { links, log: log.clone() };
-            let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), network, log, applier));
+            let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), links, log, applier));
             let raft = raft.await.map_err(|e| e.to_string())?;
             Ok(Self {
                 id,

@@ -156,7 +156,6 @@ pub const MARKS: &[Mark] = &[
     mark("gateway.asks_another_replica", "Whom a node takes for a leader does not lead and knows nobody who does, and the next replica is asked."),
     mark("gateway.gave_up_with_the_outcome_open", "A call whose outcome is not known is asked again until its deadline, and nobody answers."),
     mark("link.backlog_as_bulk", "A follower has missed so much that it is sent beside the heartbeats, and not before them."),
-    mark("link.spared_what_he_has", "A new leader knows that a follower has all of an append, and does not send it."),
     mark("mesh.replies_kept", "Replies for which the transport has no room are sent later."),
     mark("feed.lagged", "Whoever follows a market has missed something and gets the whole book."),
     mark("feed.relayed", "A node without a replica of a market told what it heard from another one."),

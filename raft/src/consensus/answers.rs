@@ -1,8 +1,7 @@
 //! The leader's record of which appends each follower has acknowledged or refused, and where its backlog ends.
 //!
-//! openraft keeps a similar record, but credits a reply to all appends that end at the same entry. An empty append,
-//! which only carries a commit index, thus counts as acknowledged along with its predecessor, which may have been sent
-//! before another leader was elected. Relying on openraft alone, a deposed leader could serve a stale read.
+//! openraft keeps a similar record, but infers a reply's append from the entry at which it ends, and knows no wall
+//! clock. Reads and leases rely on this one as well.
 //!
 //! Invariant: a reply counts only for its own append.
 

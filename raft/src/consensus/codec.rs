@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::{Buf, Bytes};
 use openraft::{
     EmptyNode, EntryPayload,
-    raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, AppendError, AppendResult, ConflictHint, VoteRequest, VoteResponse},
     vote::{RaftLeaderId, leader_id_std},
 };
 use serde::{Deserialize, Serialize};
@@ -202,10 +202,12 @@ pub(crate) fn put_append_reply(to: &mut Vec<u8>, reply: &AppendResult<Types>) {
             to.push(0);
             put_optional_log_id(to, matching.as_ref());
         }
-        // The leader finds the common prefix with its own probe.
-        Err(AppendError::Conflict { log_id, hint: _ }) => {
+        Err(AppendError::Conflict { log_id, hint }) => {
             to.push(1);
             put_log_id(to, log_id);
+            if let Some(hint) = hint {
+                put_hint(to, hint);
+            }
         }
         Err(AppendError::HigherVote(vote)) => {
             to.push(2);
@@ -217,10 +219,22 @@ pub(crate) fn put_append_reply(to: &mut Vec<u8>, reply: &AppendResult<Types>) {
 pub(crate) fn take_append_reply(from: &mut Bytes) -> Option<AppendResult<Types>> {
     match from.try_get_u8().ok()? {
         0 => Some(Ok(take_optional_log_id(from)?)),
-        1 => Some(Err(AppendError::Conflict { log_id: take_log_id(from)?, hint: None })),
+        1 => Some(Err(AppendError::Conflict { log_id: take_log_id(from)?, hint: take_hint(from) })),
         2 => Some(Err(AppendError::HigherVote(take_vote(from)?))),
         _ => None,
     }
+}
+
+/// Writes samples of a follower's log, which spare the leader a bisection with a full append at each step. The hint is
+/// optional and comes last, so a peer that does not know it reads the rest of the reply.
+fn put_hint(to: &mut Vec<u8>, hint: &ConflictHint<Types>) {
+    to.extend_from_slice(&(hint.log_ids.len() as u32).to_le_bytes());
+    hint.log_ids.iter().for_each(|id| put_log_id(to, id));
+}
+
+fn take_hint(from: &mut Bytes) -> Option<ConflictHint<Types>> {
+    let count = from.try_get_u32_le().ok()?;
+    (0..count).map(|_| take_log_id(from)).collect::<Option<_>>().map(ConflictHint::new)
 }
 
 pub(crate) fn put_vote_request(to: &mut Vec<u8>, request: &VoteRequest<Types>) {

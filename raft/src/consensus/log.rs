@@ -216,8 +216,7 @@ impl RaftLogReader<Types> for GroupLog {
         Ok(self.mem().range(range))
     }
 
-    /// Returns no entries if `start` is purged. openraft can purge under a stream that it has abandoned but not
-    /// stopped, for example after a follower's log reverted, and would send any result as if it began at `start`. The
+    /// Returns no entries if `start` is purged. openraft would send any result as if it began at `start`. The
     /// [network](super::network) ends such a stream.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
         if start < self.mem().first() {

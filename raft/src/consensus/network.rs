@@ -10,11 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::{
-    FutureExt, Stream, StreamExt,
-    future::BoxFuture,
-    stream::{self, BoxStream},
-};
+use futures::{FutureExt, Stream, StreamExt, future::BoxFuture, stream::BoxStream};
 use openraft::{
     EmptyNode, RaftNetworkFactory, RaftNetworkV2,
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
@@ -30,10 +26,7 @@ use super::{
     answers::{Answers, Sent},
     backlog::{SendMode, is_backlog},
     body::Body,
-    codec,
-    log::GroupLog,
-    probe::Probe,
-    transfer,
+    codec, transfer,
     types::{RaftVote, Snapshot, Types},
 };
 use crate::{
@@ -67,17 +60,11 @@ pub(crate) struct Links {
     pub snapshot_chunk: usize,
 }
 
-/// openraft's factory for a group's links.
-pub(super) struct Network {
-    pub links: Links,
-    pub log: GroupLog,
-}
-
-impl RaftNetworkFactory<Types> for Network {
+impl RaftNetworkFactory<Types> for Links {
     type Network = Link;
 
     async fn new_client(&mut self, target: RaftId, _node: &EmptyNode) -> Link {
-        Link { links: self.links.clone(), target, probe: Probe::New(self.log.clone()), for_heartbeats: false }
+        Link { links: self.clone(), target, for_heartbeats: false }
     }
 
     async fn new_heartbeat_client(&mut self, target: RaftId, node: &EmptyNode) -> Link {
@@ -88,7 +75,6 @@ impl RaftNetworkFactory<Types> for Network {
 pub(crate) struct Link {
     links: Links,
     target: RaftId,
-    probe: Probe,
     /// openraft sends no heartbeat while the previous one is unanswered, so such a link waits for only one interval.
     for_heartbeats: bool,
 }
@@ -122,33 +108,6 @@ impl Link {
             stood_still: false,
             failed: false,
         }
-    }
-
-    /// Runs a stream while the [probe](super::probe) is active, which may trim or skip its first request.
-    async fn probe_and_stream<S>(&mut self, mut input: S) -> BoxStream<'_, Appended>
-    where
-        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
-    {
-        let Some(mut first) = input.next().await else { return stream::empty().boxed() };
-        let requests = self.probe.requests(&first);
-        let answers: Vec<Appended> = self.pipeline(stream::iter(requests)).collect().await;
-        let mut found = None;
-        for answer in answers {
-            match answer {
-                Ok(Ok(matching)) => found = matching,
-                Ok(Err(AppendError::Conflict { .. })) => {}
-                failure => return stream::iter([failure]).boxed(),
-            }
-        }
-        if let Some(found) = found {
-            self.probe = Probe::Found(found);
-        }
-        if self.probe.trim(&mut first) {
-            reached!("link.spared_what_he_has");
-            // openraft starts another stream for the remaining entries.
-            return stream::iter([Ok(Ok(first.prev_log_id))]).boxed();
-        }
-        self.pipeline(stream::iter([first]).chain(input)).boxed()
     }
 
     async fn call(
@@ -195,14 +154,12 @@ impl RaftNetworkV2<Types> for Link {
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
-        let limit = self.for_heartbeats.then_some(self.links.heartbeat);
-        let mut answers = match self.probe {
-            Probe::Over => self.pipeline(input).boxed(),
-            _ => self.probe_and_stream(input).flatten_stream().boxed(),
+        let answers = self.pipeline(input);
+        let answers = if self.for_heartbeats {
+            answers.take_until(timer::sleep(self.links.heartbeat)).boxed()
+        } else {
+            answers.boxed()
         };
-        if let Some(limit) = limit {
-            answers = answers.take_until(timer::sleep(limit)).boxed();
-        }
         async move { Ok(answers) }.boxed()
     }
 
@@ -300,8 +257,8 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
         self.in_flight.push_back(InFlight { answer, sent: links.answers.sending(request.vote.leader_id.term) });
     }
 
-    /// Whether the stream's next entries have been purged. openraft would keep sending empty requests and never start
-    /// another stream. Detection needs two in a row, because a single one looks like a heartbeat.
+    /// Whether the stream's next entries have been purged. openraft defers such a purge; if it did not, the stream would
+    /// send empty requests for ever. Detection needs two in a row, because a single one looks like a heartbeat.
     fn is_stuck(&mut self, request: &AppendEntriesRequest<Types>) -> bool {
         let stands = request.entries.is_empty() && request.leader_commit > request.prev_log_id;
         std::mem::replace(&mut self.stood_still, stands) && stands
@@ -402,6 +359,8 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
 
 #[cfg(test)]
 mod tests {
+    use futures::stream;
+
     use super::*;
     use crate::{
         ids::NodeId,
@@ -431,7 +390,7 @@ mod tests {
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
-        Link { links, target: RaftId::new(NodeId(2), 0), probe: Probe::Over, for_heartbeats: false }
+        Link { links, target: RaftId::new(NodeId(2), 0), for_heartbeats: false }
     }
 
     fn without_entries((prev, committed): (u64, u64)) -> AppendEntriesRequest<Types> {

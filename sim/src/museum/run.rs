@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 74] = [
+const PLANS: [&str; 68] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -35,7 +35,6 @@ const PLANS: [&str; 74] = [
     include_str!("../../corpus/feed-that-gets-no-image-ends.plan"),
     include_str!("../../corpus/feed-under-a-leader-who-commits-nothing-ends.plan"),
     include_str!("../../corpus/follower-catches-up-over-a-thin-link.plan"),
-    include_str!("../../corpus/follower-is-sent-no-entries-behind-a-gap.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
     include_str!("../../corpus/founder-dies-when-others-have-voted-for-him.plan"),
@@ -51,15 +50,12 @@ const PLANS: [&str; 74] = [
     include_str!("../../corpus/late-word-of-a-deposed-leader-hides-no-successor.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/leader-who-has-slept-takes-no-order-in.plan"),
-    include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
     include_str!("../../corpus/leader-who-is-cut-off-lets-nobody-in-with-the-old-delay.plan"),
-    include_str!("../../corpus/leader-with-a-long-lease-gives-way.plan"),
     include_str!("../../corpus/leader-with-slower-timers-is-not-deposed.plan"),
     include_str!("../../corpus/log-is-missed-where-there-is-no-room-for-a-new-one.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
-    include_str!("../../corpus/new-leader-sends-nothing-that-followers-have.plan"),
     include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
     include_str!("../../corpus/no-order-passes-one-that-tries-again.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
@@ -73,7 +69,6 @@ const PLANS: [&str; 74] = [
     include_str!("../../corpus/order-that-expires-at-its-wallet-has-a-verdict.plan"),
     include_str!("../../corpus/order-within-its-means-is-not-refused.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
-    include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
@@ -85,7 +80,6 @@ const PLANS: [&str; 74] = [
     include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
-    include_str!("../../corpus/stream-whose-entries-are-purged-ends.plan"),
     include_str!("../../corpus/suspension-ends-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/token-that-was-recorded-twice-is-not-given-out.plan"),
     include_str!("../../corpus/what-was-under-way-may-be-done.plan"),

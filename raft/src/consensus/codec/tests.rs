@@ -91,6 +91,19 @@ fn a_transfer_overrides_only_the_lease_of_the_previous_terms_leader() {
 }
 
 #[test]
+fn a_conflict_carries_its_hint_after_the_plain_reply() {
+    let encode = |hint| {
+        let (reply, mut bytes) = (Err(AppendError::Conflict { log_id: log_id(7, 999), hint }), Vec::new());
+        put_append_reply(&mut bytes, &reply);
+        assert_eq!(take_append_reply(&mut bytes.clone().into()), Some(reply));
+        bytes
+    };
+    for samples in [vec![], vec![log_id(5, 900), log_id(6, 950)]] {
+        assert!(encode(Some(ConflictHint::new(samples))).starts_with(&encode(None)));
+    }
+}
+
+#[test]
 fn wire_encoding_is_stable() {
     check("voters.txt", include_str!("../../../tests/golden/voters.txt"), |lines| {
         round_trip(lines, "target", &id(2, 1_700_000_000), |to, id| put_target(to, *id), take_target);

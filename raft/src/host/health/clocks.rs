@@ -371,7 +371,17 @@ async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Durat
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::batcher::tests::FrozenClock;
+    use crate::{host::batcher::tests::FrozenClock, ids::Cells};
+
+    #[test]
+    fn a_poll_outlasts_the_lease_and_a_report_outlasts_the_next_poll() {
+        let mut config = HostConfig::new(Cells::new(1).unwrap(), [NodeId(1)]);
+        for lease in [500, 2_000, 10_000].map(Duration::from_millis) {
+            config.election = (lease / 2, lease);
+            assert!(poll_timeout(&config) > lease, "{lease:?}");
+            assert!(stale_after(&config) > poll_timeout(&config) + POLL_INTERVAL, "{lease:?}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn only_proven_skew_counts() {
