@@ -549,8 +549,7 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         heartbeat_min_interval: Some(ms(timing.heartbeat * 3 / 4)),
         election_timeout_min: ms(timing.election.0),
         election_timeout_max: ms(timing.election.1),
-        // A leader that resumed its term after losing its unflushed log tail would write different entries under the
-        // same log ids, losing acknowledged writes.
+        // A restarted leader would campaign at once and without a pre-vote, deposing its successor.
         enable_leader_restore: Some(false),
         // A follower whose disk lost acknowledged entries must not crash the leader. The leader resends them, and does
         // not count the follower for them until then.

@@ -303,6 +303,28 @@ async fn readers_share_a_read_index_round() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_read_is_not_confirmed_by_a_round_that_began_before_it() {
+    let cluster = Cluster::start(Cluster::config(1, 3)).await;
+    cluster.commit(CELL, Command::Add { reference: 1, n: 3 }).await;
+    let leader = cluster.preferred_leader(CELL).await;
+    let group = cluster.group(leader, CELL);
+    // The second read begins at each step of the first one's round, and no follower hears of it.
+    for steps in 0..40 {
+        let earlier = group.clone();
+        let earlier = tokio::spawn(async move { earlier.read_index().await });
+        for _ in 0..steps {
+            tokio::task::yield_now().await;
+        }
+        cluster.board.freeze(leader, true);
+        let later = tokio::time::timeout(Duration::from_millis(10), group.read_index()).await;
+        assert!(!matches!(later, Ok(Ok(()))), "confirmed after {steps} steps");
+        cluster.board.freeze(leader, false);
+        assert_eq!(earlier.await.unwrap(), Ok(()));
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
     let cluster = Cluster::start(Cluster::config(16, 3)).await;
     for cell in 0..16 {
@@ -534,6 +556,27 @@ async fn a_node_with_a_full_disk_leads_nothing_while_others_have_space() {
     assert!(!log().nearly_full);
     cluster.settle().await;
     assert_eq!(cluster.total(), reference as i64);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_cannot_write_knows_that_it_is_behind() {
+    let mut config = Cluster::config(1, 3);
+    (config.segment_bytes, config.reserve_bytes, config.snapshot_every) = (256 << 10, 256 << 10, 100_000);
+    let cluster = Cluster::start(config).await;
+    let leader = cluster.preferred_leader(CELL).await;
+    let full = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
+    cluster.disks[&full].set_faults(Faults { capacity: Some(0), ..Faults::default() });
+    let mut reference = 0;
+    while !cluster.hosts[&full].disk_is_full() {
+        reference += 1;
+        cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
+    }
+    // Heartbeats wait for the disk too, until the follower refuses appends. It has applied all that it knows of.
+    tokio::time::sleep(Duration::from_secs(120)).await;
+    let group = cluster.group(full, CELL);
+    assert!(!group.is_behind());
+    cluster.commit(CELL, Command::Add { reference: 0, n: 1 }).await;
+    cluster.until("it knows of the commit", |_| group.is_behind()).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 68] = [
+const PLANS: [&str; 66] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -69,12 +69,10 @@ const PLANS: [&str; 68] = [
     include_str!("../../corpus/order-that-expires-at-its-wallet-has-a-verdict.plan"),
     include_str!("../../corpus/order-within-its-means-is-not-refused.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
-    include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
     include_str!("../../corpus/repeat-joins-a-bet-delay-that-was-shortened-since.plan"),
     include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
-    include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
     include_str!("../../corpus/restore-takes-no-acknowledgement-before-its-receiver.plan"),
     include_str!("../../corpus/snapshot-gets-through-a-thin-link.plan"),
     include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),

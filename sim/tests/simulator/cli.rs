@@ -30,7 +30,7 @@ fn exactly_the_commands_that_need_a_mutant_build_the_overlay() {
         ("timeline mutant.plan", 2, true),
     ] {
         let output = Command::new(env!("CARGO_BIN_EXE_sim"))
-            .args(arguments.replace("BUG", "--bug raft.leader_restore").split(' '))
+            .args(arguments.replace("BUG", "--bug raft.vote_without_log").split(' '))
             .current_dir(&dir)
             // A real build takes minutes, so stop at the attempt to start Cargo.
             .env("CARGO", dir.path().join("missing"))

@@ -201,8 +201,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Cells come back to a full disk with each segment that its log lets go, and their bets are refused again." },
     Exhibit { name: "lead.successor_unknown_until_written", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "A node that cannot write goes on taking calls for a cell that another has long been leading." },
-    Exhibit { name: "append.unread_without_room", layer: "consensus", level: Plan, oracle: "Gateway", also: &["Feed"], needs: &[],
-        what: "A node whose disk is full says that it can serve, by tokens and odds that stand still." },
     Exhibit { name: "reach.starved_peer_is_a_slow_link", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "Nodes that are well blame their links for a starved one, and pass all cells back and forth." },
     Exhibit { name: "wal.slow_until_the_next_batch", layer: "log", level: Plan, oracle: "L1", also: &[], needs: &[],
