@@ -566,17 +566,16 @@ async fn a_follower_that_cannot_write_knows_that_it_is_behind() {
     let leader = cluster.preferred_leader(CELL).await;
     let full = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
     cluster.disks[&full].set_faults(Faults { capacity: Some(0), ..Faults::default() });
-    let mut reference = 0;
-    while !cluster.hosts[&full].disk_is_full() {
-        reference += 1;
+    for reference in 0..1_000 {
         cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
     }
-    // Heartbeats wait for the disk too, until the follower refuses appends. It has applied all that it knows of.
-    tokio::time::sleep(Duration::from_secs(120)).await;
     let group = cluster.group(full, CELL);
-    assert!(!group.is_behind());
-    cluster.commit(CELL, Command::Add { reference: 0, n: 1 }).await;
-    cluster.until("it knows of the commit", |_| group.is_behind()).await;
+    cluster.until("it knows of later commits", |_| group.is_behind()).await;
+    // The leader's retries meanwhile wait for the disk as well.
+    tokio::time::sleep(Duration::from_secs(120)).await;
+    assert!(group.is_behind() && group.read(|replica| replica.machine().total) < 1_000);
+    cluster.disks[&full].set_faults(Faults::default());
+    cluster.until("it has caught up", |_| !group.is_behind()).await;
 }
 
 #[tokio::test(start_paused = true)]
