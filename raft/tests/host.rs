@@ -308,19 +308,24 @@ async fn a_read_is_not_confirmed_by_a_round_that_began_before_it() {
     cluster.commit(CELL, Command::Add { reference: 1, n: 3 }).await;
     let leader = cluster.preferred_leader(CELL).await;
     let group = cluster.group(leader, CELL);
-    // The second read begins at each step of the first one's round, and no follower hears of it.
-    for steps in 0..40 {
-        let earlier = group.clone();
-        let earlier = tokio::spawn(async move { earlier.read_index().await });
-        for _ in 0..steps {
-            tokio::task::yield_now().await;
-        }
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    // Repeated, because a regular heartbeat may pass for the second read's round.
+    for _ in 0..5 {
         cluster.board.freeze(leader, true);
-        let later = tokio::time::timeout(Duration::from_millis(10), group.read_index()).await;
-        assert!(!matches!(later, Ok(Ok(()))), "confirmed after {steps} steps");
+        let mut reads = Vec::new();
+        for _ in 0..2 {
+            let group = group.clone();
+            reads.push(tokio::spawn(async move { group.read_index().await }));
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        cluster.board.record();
         cluster.board.freeze(leader, false);
-        assert_eq!(earlier.await.unwrap(), Ok(()));
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        for read in reads {
+            assert_eq!(read.await.unwrap(), Ok(()));
+        }
+        let is_append = |message: &wire::Message| message.kind == wire::APPEND && !message.reply;
+        let asked_again = cluster.hosts.keys().any(|node| cluster.board.was_sent_to(*node, is_append));
+        assert!(asked_again, "the second read was confirmed by the first one's round");
     }
 }
 
