@@ -8,7 +8,7 @@ use super::pki::Issued;
 
 /// A self-signed certificate with a new P-256 key.
 pub fn generate(subject: &str) -> Result<Issued, rcgen::Error> {
-    let (key, mut params) = (KeyPair::generate()?, CertificateParams::default());
+    let (key, mut params) = (KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?, CertificateParams::default());
     params.distinguished_name.push(DnType::CommonName, subject);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
     Ok(Issued { cert_pem: params.self_signed(&key)?.pem(), key_pem: key.serialize_pem() })

@@ -111,7 +111,7 @@ impl Authority {
     /// # Errors
     /// If the system's random number generator fails.
     pub fn create(cluster: ClusterId, now_ms: u64) -> Result<Self, PkiError> {
-        let key = KeyPair::generate().map_err(|e| PkiError::Issue(e.to_string()))?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(|e| PkiError::Issue(e.to_string()))?;
         Self::with_key(cluster, key, now_ms)
     }
 
@@ -145,7 +145,7 @@ impl Authority {
     /// # Errors
     /// When a host is neither a DNS name nor an address, or could identify another node.
     pub fn issue(&self, node: NodeId, hosts: &[String], now_ms: u64) -> Result<Issued, PkiError> {
-        let key = KeyPair::generate().map_err(|e| PkiError::Issue(e.to_string()))?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(|e| PkiError::Issue(e.to_string()))?;
         Ok(Issued { cert_pem: self.sign(node, &key, hosts, now_ms)?, key_pem: key.serialize_pem() })
     }
 

@@ -163,7 +163,8 @@ fn load_or_create_key(path: &Path) -> Result<KeyPair, String> {
         let key = key.filter(|key| key.algorithm() == &rcgen::PKCS_ECDSA_P256_SHA256);
         return key.ok_or_else(|| format!("{} holds no P-256 key; move it away to get a new one.", path.display()));
     }
-    let key = KeyPair::generate().map_err(|error| format!("Making a key failed: {error}."))?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+        .map_err(|error| format!("Making a key failed: {error}."))?;
     write(path, &key.serialize_pem(), files::SECRET).map(|()| key)
 }
 
