@@ -53,7 +53,7 @@ struct Allowed {
     because: &'static str,
 }
 
-const ALLOWED: [Allowed; 8] = [
+const ALLOWED: [Allowed; 7] = [
     Allowed {
         source: Clock,
         by: &["tokio::runtime::metrics::batch::", "tokio::runtime::scheduler::current_thread::CurrentThread::new"],
@@ -66,14 +66,9 @@ const ALLOWED: [Allowed; 8] = [
     },
     Allowed {
         source: Randomness,
-        by: &["tokio::runtime::builder::Builder::new"],
-        because: "a seed for the runtime, and the simulator gives it another before it is built",
-    },
-    Allowed {
-        source: Randomness,
         // The compiler makes one function of these two, and a stack shows either name.
         by: &["tokio::util::rand::FastRand::new", "tokio::util::rand::RngSeed::new"],
-        because: "the thread's own generator: while a runtime runs, its seed is there instead, and all polls are then",
+        because: "default seeds of a runtime and a thread: the simulator's seed replaces both before anything is polled",
     },
     Allowed {
         source: Randomness,
