@@ -105,7 +105,7 @@ def test_prices_are_grey_while_the_own_node_is_down(cluster, slip, fault):
         cluster.kill(slip.node)
     cluster.bet(cluster.new_account(), slip.market, "LAY", 500, 1500)
     cluster.start_all()
-    expect(price).to_have_accessible_name("Back Home at 5.00, 5.00 available")
+    expect(price).to_have_accessible_name("Back Home at 5.00, 5 available")
     expect(price).to_have_css("background-color", colour)
     expect(own_bets(page, "Matched")).to_contain_text("10.00 at 5.00")
     expect(button(page, "Place bet")).to_be_enabled()

@@ -26,7 +26,8 @@ def test_a_virtual_offer_is_taken_and_the_house_keeps_the_surplus(cluster, visit
     market = create_market(operator, "Cross-matching")
     page = visit(cluster, f"/markets/{market}", cluster.new_account())
     cluster.bet(cluster.new_account(), market, "BACK", 185, 10_000, runner=2)
-    expect(best_price(page, "back")).to_have_accessible_name("Back Home at 2.16, 85.64 available, 85.64 virtual")
+    expect(best_price(page, "back")).to_have_accessible_name("Back Home at 2.16, 85 available")
+    expect(best_price(page, "back")).to_have_accessible_description("85.64 available, 85.64 virtual")
     assert page.locator(".virtual").evaluate("size => getComputedStyle(size, '::after').content") == '"*"'
     fill_slip(page, "back", "10")
     button(page, "Place bet").click()

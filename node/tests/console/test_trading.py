@@ -16,7 +16,7 @@ def test_two_bettors_match_and_the_operator_settles(cluster, visit):
     fill_slip(laying, "lay", "25", price="3.45")
     expect(laying.locator(".summary dd")).to_have_text(["61.25", "25.00"])
     button(laying, "Place bet").click()
-    expect(best_price(backing, "back")).to_have_accessible_name("Back Home at 3.45, 25.00 available")
+    expect(best_price(backing, "back")).to_have_accessible_name("Back Home at 3.45, 25 available")
     fill_slip(backing, "back", "10.01")
     expect(backing.locator(".summary dd")).to_have_text(["10.01", "24.52"])
     button(backing, "Place bet").click()

@@ -60,11 +60,13 @@ export function priceButton(book, { runner, name }, side, depth, choose) {
   const { levels, virtual } = book.offers(runner, side);
   const [price, size] = levels[depth] ?? [];
   const part = virtual.get(price);
-  const offer = price && ` at ${odds(price)}, ${money(size)} available${part ? `, ${money(part)} virtual` : ""}`;
-  const content = price ? [h("b", "", odds(price)), h("small", part ? "virtual" : "", shortMoney(size))] : "–";
+  // The label repeats the visible text, for voice control. The title has the exact amounts.
+  const offer = price && ` at ${odds(price)}, ${shortMoney(size)} available`;
+  const content = price ? [h("b", "", odds(price)), " ", h("small", part ? "virtual" : "", shortMoney(size))] : "–";
   return button(content, () => choose(price), {
     class: `price ${side.toLowerCase()} ${depth ? "wide" : "best"}`,
     "aria-label": `${word(side)} ${name}${offer || ", no offer"}`,
+    title: price ? `${money(size)} available${part ? `, ${money(part)} virtual` : ""}` : "",
     "data-flash": depth === 0 && (price ?? 0),
     disabled: !canBet(book.market),
   });

@@ -41,8 +41,9 @@ function row(market) {
   /** @param {PublicMarket["runners"][0]} runner @param {"back" | "lay"} side */
   function price(runner, side) {
     const { name, [side]: offer } = runner;
-    const content = offer ? [h("b", "", odds(offer.price)), h("small", "", shortMoney(offer.size))] : "–";
-    const label = `${word(side)} ${name}${offer ? ` at ${odds(offer.price)}` : ", no offer"}`;
+    const content = offer ? [h("b", "", odds(offer.price)), " ", h("small", "", shortMoney(offer.size))] : "–";
+    const terms = offer ? ` at ${odds(offer.price)}, ${shortMoney(offer.size)} available` : ", no offer";
+    const label = `${word(side)} ${name}${terms}`;
     return button(content, () => (location.hash = href), { class: `price best ${side}`, "aria-label": label });
   }
   return h("li", { "data-key": market.market, class: market.status !== "OPEN" && "paused" },
