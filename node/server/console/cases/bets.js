@@ -119,8 +119,8 @@ export function citedBets(signal, cited) {
     return [betTable(bets), h("div", "row pad", [...new Set(standing.map(({ market }) => market))].map((market) => {
       const own = standing.filter((bet) => bet.market === market);
       const [orders, from, to] = [own.map(({ order }) => Number(order)), own[0].at, own[own.length - 1].at];
-      return voidButton(`Void those in market ${market}`, `Void the cited bets in market ${market}`,
-        { market, orders, from, to }, done);
+      const label = `Void the cited bets in market ${market}`;
+      return voidButton(label, label, { market, orders, from, to }, done);
     }))];
   });
   function done() {
