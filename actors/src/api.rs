@@ -3,7 +3,6 @@
 //!
 //! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
-mod compat;
 pub(crate) mod guards;
 pub mod journal;
 pub mod ledger_log;
@@ -22,10 +21,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::CellId;
 
 use self::payments::PaymentRequest;
-pub use self::{
-    compat::for_first_release,
-    spec::{Access, Kind, Retry, RoutingKey, Spec},
-};
+pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
 use crate::domain::{
     command::OrderKey,
     containers::paging::Paged,
@@ -251,14 +247,13 @@ pub enum Request {
         page: OrdersPage,
     },
 
-    /// Lists up to `limit` accounts with an id above `after`, across all cells and by ascending id. A node that
-    /// predates this request returns [`ApiError::Invalid`].
+    /// Lists up to `limit` accounts with an id above `after`, across all cells and by ascending id.
     ListAccounts {
         after: Option<AccountId>,
         limit: u32,
     },
 
-    /// The successor of [`Request::CreateMarket`]. Naming an option needs format 11.
+    /// [`Request::CreateMarket`] with options; see [`Request::create_market`].
     CreateMarketWith {
         definition: Box<MarketDefinition>,
         options: MarketOptions,
@@ -297,7 +292,7 @@ pub enum Request {
         after: Option<MarketId>,
         limit: u32,
     },
-    /// The successor of [`Request::Place`], with the same response; see [`Request::place`].
+    /// [`Request::Place`] with labels or a version; see [`Request::place`].
     PlaceWith {
         account: AccountId,
         market: MarketId,
@@ -306,7 +301,7 @@ pub enum Request {
         /// Any other [version](MarketState::version) at execution gives `MARKET_CHANGED`.
         market_version: Option<u64>,
     },
-    /// The successor of [`Request::Replace`], with the same response.
+    /// [`Request::Replace`] with a version; see [`Request::replace`].
     ReplaceWith {
         account: AccountId,
         market: MarketId,
@@ -376,7 +371,7 @@ pub enum Request {
     },
     /// Returns [`Response::Cancelled`]. A change of persistence reports a size of zero.
     Amend(Box<Amendments>),
-    /// The successor of [`Request::Heartbeat`]. Returns [`Response::Heartbeat`]: the last expiry, unless a call with
+    /// [`Request::Heartbeat`] that returns [`Response::Heartbeat`]: the last expiry, unless a call with
     /// another `nonce` has reported it.
     RenewHeartbeat {
         account: AccountId,
@@ -439,7 +434,7 @@ pub enum Request {
 }
 
 impl Request {
-    /// Creates a market. Without options it is the variant that nodes of every release know.
+    /// Creates a market, in the shortest variant that holds the arguments.
     pub fn create_market(definition: MarketDefinition, options: MarketOptions, reference: Reference) -> Self {
         let definition = Box::new(definition);
         if options == MarketOptions::default() {
@@ -449,7 +444,7 @@ impl Request {
         }
     }
 
-    /// Places orders. Without references or a version it is the variant that nodes of every release know.
+    /// Places orders, in the shortest variant that holds the arguments.
     pub fn place(
         account: AccountId,
         market: MarketId,
@@ -461,6 +456,21 @@ impl Request {
             Self::Place { account, market, reference, orders: orders.into_iter().map(|(order, _)| order).collect() }
         } else {
             Self::PlaceWith { account, market, reference, orders, market_version }
+        }
+    }
+
+    /// Moves an order to a new price, in the shortest variant that holds the arguments.
+    pub fn replace(
+        account: AccountId,
+        market: MarketId,
+        order: OrderId,
+        price: u32,
+        reference: Reference,
+        market_version: Option<u64>,
+    ) -> Self {
+        match market_version {
+            None => Self::Replace { account, market, order, price, reference },
+            Some(market_version) => Self::ReplaceWith { account, market, order, price, reference, market_version },
         }
     }
 

@@ -14,18 +14,16 @@ use std::{
 };
 
 use bytes::Bytes;
-use stakehold::{
-    identity::{
-        ClusterId,
-        pki::{Authority, Credentials},
-    },
-    server::mesh::{Limits, Mesh, MeshConfig},
-    tools::harness::{Ports, Usage},
+use stakehold_common::identity::{
+    ClusterId,
+    pki::{Authority, Credentials},
 };
 use stakehold_raft::{
     NodeId,
     seam::{Class, Inbound, Transport},
 };
+use stakehold_server::server::mesh::{Limits, Mesh, MeshConfig};
+use stakehold_tools::tools::harness::{Ports, Usage};
 
 const CLUSTER: ClusterId = ClusterId(1);
 const NOW: u64 = 1_790_000_000_000;

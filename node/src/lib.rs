@@ -1,23 +1,16 @@
-//! The `stakehold` program: its command line, and the public paths of three inner packages.
+//! The `stakehold` program, and the Rust client of a cluster.
 //!
-//! | Modules | Package | Contents |
-//! |---|---|---|
-//! | [`cli`] | this one | Subcommands and their output |
-//! | [`tools`] | `stakehold-tools` | Benchmark, replay, fraud watcher, demo bots, process harness |
-//! | [`server`], [`frontend`] | `stakehold-server` | Assembly of one node; its HTTP and QUIC front ends |
-//! | [`client`], [`protocol`] | `stakehold-common` | Clients of a cluster; JSON types, QUIC frames and errors |
-//! | [`identity`], [`config`], [`sys`] | `stakehold-common` | Certificates, settings and the operating system |
+//! | Module | Contents |
+//! |---|---|
+//! | [`client`] | Clients over HTTP and QUIC. Their requests and responses are in [`stakehold_actors::api`] |
+//! | [`protocol`] | What clients and nodes agree on: JSON types, QUIC frames, events and errors |
+//! | [`cli`] | The subcommands and their output |
 //!
-//! Start at [`server::node`] for start-up, or at [`frontend::http::answer`] for the path of a request.
+//! The node is in `stakehold-server`, and the programs behind the other subcommands are in `stakehold-tools`.
 
 pub mod cli;
-#[doc(hidden)]
-mod compat;
 
-use stakehold_common::forecast;
-pub use stakehold_common::{client, config, identity, protocol, sys};
-pub use stakehold_server::{frontend, server};
-pub use stakehold_tools::tools;
-
-#[doc(hidden)]
-pub use self::compat::*;
+pub use stakehold_common::{client, protocol};
+use stakehold_common::{config, forecast, identity, sys};
+use stakehold_server::{frontend, server};
+use stakehold_tools::tools;

@@ -1,9 +1,9 @@
 use std::process::ExitCode;
 
 #[global_allocator]
-static ALLOCATOR: stakehold::sys::allocator::Allocator = stakehold::sys::allocator::Allocator;
+static ALLOCATOR: stakehold_common::sys::allocator::Allocator = stakehold_common::sys::allocator::Allocator;
 
 fn main() -> ExitCode {
-    stakehold::sys::allocator::keep_free_memory();
+    stakehold_common::sys::allocator::keep_free_memory();
     stakehold::cli::run()
 }

@@ -24,10 +24,6 @@ impl Grouping {
         }
     }
 
-    pub fn one_per_cell(cells: Cells) -> Self {
-        Self { cells, groups: cells.count() }
-    }
-
     /// The number of groups, without that of the meta cell.
     pub fn count(self) -> u16 {
         self.groups

@@ -197,7 +197,7 @@ mod tests {
             assert_eq!(history.get(*place), Some((n, "text".to_owned())));
         }
 
-        let written = postcard::to_stdvec(&history).unwrap();
+        let written = postcard::to_vec(&history).unwrap();
         assert!(written.len() < 34 * closed as usize + 60, "{} bytes of {closed} volumes", written.len());
         let mut read: History = postcard::from_bytes(&written).unwrap();
         assert!(read.saved().eq(0..closed));
@@ -217,7 +217,7 @@ mod tests {
         assert!(read.saved().eq(0..3) && read.volume(3) == history.volume(3));
         history.forget_before(closed);
         assert!(history.saved().eq(0..closed) && history.unsaved().next().is_none());
-        assert_eq!(postcard::to_stdvec(&history).unwrap(), written, "what is in memory is no part of the state");
+        assert_eq!(postcard::to_vec(&history).unwrap(), written, "what is in memory is no part of the state");
     }
 
     #[test]

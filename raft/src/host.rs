@@ -79,7 +79,6 @@ use membership::{incarnation, rejoin};
 pub use requests::Replier;
 pub use seed::{SeedError, seed_node};
 pub use status::{CellStatus, Halted, HostStatus, LogStatus};
-#[doc(hidden)]
 pub use {
     seed::{Volumes, seed_node_from},
     survivors::{Remains, Survivors},

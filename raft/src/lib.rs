@@ -25,7 +25,6 @@
 //! openraft type appears in its public API.
 
 mod archive;
-#[doc(hidden)]
 pub mod backoff;
 pub mod backup;
 mod cell_set;

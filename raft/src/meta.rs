@@ -86,10 +86,10 @@ pub struct Meta {
 }
 
 /// A record's space and key. Every token lookup builds one, so a 32-byte hash is stored inline.
-type Name = (SmolStr, SmallVec<[u8; 32]>);
+type Name = (SmolStr, SmallVec<u8, 32>);
 
 fn name(space: &str, key: &[u8]) -> Name {
-    (space.into(), SmallVec::from_slice(key))
+    (space.into(), SmallVec::from(key))
 }
 
 impl Meta {
@@ -273,7 +273,7 @@ impl<M: Machine> Machine for WithMeta<M> {
     fn snapshot(frozen: &Self::Frozen) -> Chunks<'_> {
         match frozen {
             FrozenWithMeta::Cell(machine) => M::snapshot(machine),
-            FrozenWithMeta::Meta(meta) => Box::new(iter::once_with(|| postcard::to_stdvec(meta).expect("plain data"))),
+            FrozenWithMeta::Meta(meta) => Box::new(iter::once_with(|| postcard::to_vec(meta).expect("plain data"))),
         }
     }
 
@@ -289,7 +289,7 @@ impl<M: Machine> Machine for WithMeta<M> {
     fn digest(&self) -> [u8; 32] {
         match self {
             WithMeta::Cell(machine) => machine.digest(),
-            WithMeta::Meta(meta) => blake3::hash(&postcard::to_stdvec(meta).expect("plain data")).into(),
+            WithMeta::Meta(meta) => blake3::hash(&postcard::to_vec(meta).expect("plain data")).into(),
         }
     }
 

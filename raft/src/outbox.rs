@@ -269,7 +269,7 @@ impl<M: Machine> OutboxSender<M> {
         let Some(cells) = self.cells.upgrade() else { return };
         let (mesh, reply) = (self.mesh.clone(), incoming.reply);
         let answer = move |answer: &Answer| {
-            let bytes = postcard::to_stdvec(answer).expect("an answer is plain data");
+            let bytes = postcard::to_vec(answer).expect("an answer is plain data");
             mesh.reply(reply, |to| to.extend_from_slice(&bytes));
         };
         let Ok(delivery) = plain::read::<Delivery>(&incoming.body) else {

@@ -3,8 +3,11 @@
 //! Trailing bytes are an error. They may be fields added by a newer release, and a replica that ignored them would
 //! diverge.
 
-use postcard::ser_flavors::Flavor;
+use postcard::{DeserializerError, UnexpectedEnd, ser_flavors::Flavor};
 use serde::{Deserialize, Serialize};
+
+/// Why bytes cannot be decoded.
+pub type ReadError = DeserializerError<UnexpectedEnd, !>;
 
 /// Appends the encoded value to `bytes`.
 ///
@@ -22,15 +25,17 @@ struct Append(Vec<u8>);
 
 impl Flavor for Append {
     type Output = Vec<u8>;
+    type PushError = !;
+    type FinalizeError = !;
 
     #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), !> {
         self.0.push(byte);
         Ok(())
     }
 
     #[inline]
-    fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
+    fn try_extend(&mut self, bytes: &[u8]) -> Result<(), !> {
         // Most slices are varints that were just written byte by byte. A wider read would wait for those writes.
         if bytes.len() <= VARINT_BYTES_MAX {
             bytes.iter().for_each(|byte| self.0.push(*byte));
@@ -40,7 +45,7 @@ impl Flavor for Append {
         Ok(())
     }
 
-    fn finalize(self) -> postcard::Result<Vec<u8>> {
+    fn finalize(self) -> Result<Vec<u8>, !> {
         Ok(self.0)
     }
 }
@@ -64,12 +69,12 @@ mod tests {
     #[test]
     fn a_value_is_written_as_postcard_writes_it() {
         let value = (7_u8, [300_u64, 1 << 20, 1 << 27, u64::MAX], "a name", [0.5_f64]);
-        assert_eq!(write(&value, vec![1, 2]), [&[1, 2][..], &postcard::to_stdvec(&value).unwrap()].concat());
+        assert_eq!(write(&value, vec![1, 2]), [&[1, 2][..], &postcard::to_vec(&value).unwrap()].concat());
     }
 
     #[test]
     fn trailing_bytes_are_an_error() {
-        let bytes = postcard::to_stdvec(&(7_u64, 300_u64)).unwrap();
+        let bytes = postcard::to_vec(&(7_u64, 300_u64)).unwrap();
         assert_eq!(read::<(u64, u64)>(&bytes), Ok((7, 300)));
         assert_eq!(read::<u64>(&bytes), Err("it has 2 bytes too many".into()));
         assert!(read::<(u64, u64)>(&bytes[..2]).is_err());

@@ -454,7 +454,7 @@ impl<M: Machine> Replica<M> {
 
     pub fn freeze(&self) -> FrozenReplica<M> {
         let head = Head { id: self.id, stamp: self.stamp, out: self.out.clone(), inn: self.inn.clone() };
-        FrozenReplica { head: postcard::to_stdvec(&head).expect("plain data"), machine: self.machine.freeze() }
+        FrozenReplica { head: postcard::to_vec(&head).expect("plain data"), machine: self.machine.freeze() }
     }
 
     /// Builds a replica from a snapshot.
@@ -477,7 +477,7 @@ impl<M: Machine> Replica<M> {
     pub fn digest(&self) -> [u8; 32] {
         let head = Head { id: self.id, stamp: self.stamp, out: self.out.clone(), inn: self.inn.clone() };
         let mut hasher = blake3::Hasher::new();
-        hasher.update(&postcard::to_stdvec(&head).expect("plain data"));
+        hasher.update(&postcard::to_vec(&head).expect("plain data"));
         hasher.update(&self.machine.digest());
         hasher.finalize().into()
     }

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, ops::Range};
 use stakehold_actors::domain::{
     cell::Cell,
     command::{Command, Effect, Message},
-    paging::Paged,
+    containers::paging::Paged,
     sportsbook::Ticket,
     types::AccountId,
 };

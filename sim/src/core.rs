@@ -648,7 +648,7 @@ fn raises(seed: u64, cell: CellId) -> Vec<Raise> {
         dice if dice.is_multiple_of(2) => vec![(START, cell, format::NEWEST)],
         dice if dice % 5 < 3 => {
             let at = START + 1 + dice % 20_000;
-            let any = |dice: u64| format::FIRST + 1 + (dice % u64::from(format::NEWEST - format::FIRST)) as u16;
+            let any = |dice: u64| format::FIRST + 1 + (dice % u64::from(format::NEWEST - format::FIRST - 1)) as u16;
             // Mostly an old one, which leaves the second step something to do.
             let between = any(dice >> 20).min(any(dice >> 40));
             vec![(at / 2 + START / 2, cell, between), (at, cell, format::NEWEST)]

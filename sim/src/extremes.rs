@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use stakehold_actors::domain::{
     command::{Command, Fund},
     market::{BET_DELAY_MAX_S, VOLUME_MAX},
-    settlement::BASIS_POINTS,
+    money::wallet::{MAX_BALANCE, MAX_NAME},
     sportsbook::BookCommand,
+    trading::settlement::BASIS_POINTS,
     types::Minor,
-    wallet::{MAX_BALANCE, MAX_NAME},
 };
 
 use crate::rng::Rng;

@@ -153,8 +153,11 @@ impl Setup {
         if self.groups.is_some() && self.knows < GROUPS_FORMAT {
             return wrong(&format!("with `groups`, `knows` is at least {GROUPS_FORMAT}"));
         }
-        if self.payments && (self.groups.is_none() || self.knows < format::NEWEST) {
-            return wrong(&format!("with `payments`, there are `groups`, and `knows` is {}", format::NEWEST));
+        if self.payments && (self.groups.is_none() || self.knows < format::PAYMENT_SAFEGUARDS) {
+            return wrong(&format!(
+                "with `payments`, there are `groups`, and `knows` is at least {}",
+                format::PAYMENT_SAFEGUARDS
+            ));
         }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");

@@ -1,7 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
-//! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unplayed`, `lost_payments`.
+//! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unpaid_withdrawals`, `unplayed`, `lost_payments`.
 //! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`.
 //! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`, `corrections`, `debts`.
@@ -60,6 +60,7 @@ mod snapshot;
 mod sportsbook;
 mod staff_payouts;
 mod steps;
+mod unpaid_withdrawals;
 mod unplayed;
 pub mod views;
 
@@ -183,6 +184,7 @@ pub struct Cell {
     matches: Buckets<EventId, Match>,
     logins: Logins,
     payments: Payments,
+    has_unpaid_withdrawals: bool,
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
@@ -273,6 +275,7 @@ impl Cell {
             matches: Buckets::default(),
             logins: Logins::default(),
             payments: Payments::default(),
+            has_unpaid_withdrawals: false,
             admin: AdminState::default(),
             protections: Protections::default(),
             cases: Arc::default(),
@@ -481,6 +484,9 @@ impl Cell {
         if self.format < format::MARKET_SAFEGUARDS && format >= format::MARKET_SAFEGUARDS {
             self.markets.iter_mut().for_each(|slot| Arc::make_mut(&mut slot.market).supplement_old());
             self.date_ceilings();
+        }
+        if self.format < format::UNPAID_WITHDRAWALS && format >= format::UNPAID_WITHDRAWALS {
+            self.backfill_unpaid_withdrawals();
         }
         let had_journal = self.has_journal();
         self.format = self.format.max(format);

@@ -422,7 +422,6 @@ pub enum Command {
         is_firm: bool,
     },
     /// Goes to the cell of its market, ticket or debtor. Before format 12, this gives `WRONG_STATE`.
-    #[doc(hidden)]
     Correct(Box<Correction>),
 }
 
@@ -501,36 +500,64 @@ pub enum Message {
     /// Wallet to market: money and the instruction it is for.
     Funded(Funded),
     /// Market to wallets: releases, refunds and payouts.
-    Credits { market: MarketId, lines: Vec<CreditLine> },
+    Credits {
+        market: MarketId,
+        lines: Vec<CreditLine>,
+    },
     /// Market to wallets: forced debits. In transit they count as negative amounts.
-    Collect { market: MarketId, lines: Vec<CollectLine> },
+    Collect {
+        market: MarketId,
+        lines: Vec<CollectLine>,
+    },
     /// Wallet to market: a heartbeat expired, or the account requested a cluster-wide cancel-all.
-    CancelAll { account: AccountId, market: MarketId },
+    CancelAll {
+        account: AccountId,
+        market: MarketId,
+    },
     /// Market to wallets: these accounts have permanently left the market.
-    Left { market: MarketId, accounts: Vec<AccountId> },
+    Left {
+        market: MarketId,
+        accounts: Vec<AccountId>,
+    },
     /// The cut of an audit in this stream.
-    Marker { audit: u64 },
+    Marker {
+        audit: u64,
+    },
     /// Wallet to every other cell: refuse all of the account's orders that are admitted but undecided. Markets that the
     /// account has entered also get [`Message::CancelAll`].
-    CancelTakenIn { account: AccountId },
+    CancelTakenIn {
+        account: AccountId,
+    },
     /// Wallet to market, [from format 9 on](super::format::WALLET_TELLS_ITS_MEANS): an instruction that it could not
     /// pay for, and the account's [means](super::money::wallet::Wallet::means) at that moment.
-    Unpaid { funded: Funded, means: Minor },
+    Unpaid {
+        funded: Funded,
+        means: Minor,
+    },
     /// The [cell of the staff](super::oversight::admin::HOME) to every other cell.
     Policy(Policy),
     /// Wallet to every other cell.
-    Standing { account: AccountId, standing: Standing },
+    Standing {
+        account: AccountId,
+        standing: Standing,
+    },
     /// Wallet to every other cell: refuse the account's orders before this time.
-    Barred { account: AccountId, until: Stamp },
+    Barred {
+        account: AccountId,
+        until: Stamp,
+    },
     /// Between a ticket's cell and those of its legs.
     Sportsbook(Box<BookMessage>),
     /// An erased account's cell to that of one of its hashes: its user name, or its name and date of birth.
-    #[doc(hidden)]
-    Forget { key: super::oversight::login::NameKey, account: AccountId },
+    Forget {
+        key: super::oversight::login::NameKey,
+        account: AccountId,
+    },
     /// An account's cell to all others, when its identity begins or ceases to keep it from betting.
-    #[doc(hidden)]
-    Unverified { account: AccountId, is_stopped: bool },
-    #[doc(hidden)]
+    Unverified {
+        account: AccountId,
+        is_stopped: bool,
+    },
     Correction(Box<CorrectionMessage>),
 }
 
@@ -582,9 +609,7 @@ pub enum CollectKind {
     /// A resettlement's difference.
     Correction,
     /// As the two above, while the market holds gains until the wallet reports the amount as paid.
-    #[doc(hidden)]
     AwaitedMargin,
-    #[doc(hidden)]
     AwaitedLoss,
 }
 

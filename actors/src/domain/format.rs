@@ -105,55 +105,46 @@ pub const FILED_WHEN_SETTLED: u16 = 11;
 pub const FORECAST: u16 = 11;
 
 /// Stricter rules for [payments](super::money::payments), and withdrawals that staff pay.
-#[doc(hidden)]
 pub const PAYMENT_SAFEGUARDS: u16 = 12;
 
 /// Stricter rules for [approvals](super::oversight::admin) and [cases](super::oversight::cases).
-#[doc(hidden)]
 pub const OVERSIGHT_SAFEGUARDS: u16 = 12;
 
 /// A market has [delay rules](super::ordering::delay), remembers a start that it missed, and takes a finishing order. A new
 /// covered market has the smaller [reserve](super::trading::reserve).
-#[doc(hidden)]
 pub const MARKET_SAFEGUARDS: u16 = 12;
 
 /// The [sportsbook](super::sportsbook) quotes no sure profit and has standard each-way terms, and a ticket reserves its
 /// legs before its bet delay.
-#[doc(hidden)]
 pub const BOOK_SAFEGUARDS: u16 = 12;
 
 /// A new password keeps the login's known networks, and a reduction can leave half the minimum stake.
-#[doc(hidden)]
 pub const CUSTOMER_ALLOWANCES: u16 = 12;
 
 /// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch. The leader sets the pace
 /// of long jobs.
-#[doc(hidden)]
 pub const BOUNDED_WORK: u16 = 12;
 
 /// Every node plans towards a balanced placement, if the topology asks for it.
-#[doc(hidden)]
 pub const BALANCED_PLACEMENT: u16 = 12;
 
 /// A market can have [lines](super::trading::lines), and takes a score as its result.
-#[doc(hidden)]
 pub const LINES: u16 = 12;
 
 /// A cell keeps [matches](super::matches), and takes calls on all markets of an event.
-#[doc(hidden)]
 pub const MATCHES: u16 = 12;
 
 /// A cell knows [service keys](super::oversight::admin::ServiceKey) and the heartbeats of feeds.
-#[doc(hidden)]
 pub const SERVICE_KEYS: u16 = 12;
 
 /// A cell keeps [people](super::oversight::person) and their identities, and erases closed accounts.
-#[doc(hidden)]
 pub const PEOPLE: u16 = 12;
 
 /// A cell takes [corrections](super::oversight::corrections), and a filed market keeps its matches for them.
-#[doc(hidden)]
 pub const CORRECTIONS: u16 = 12;
 
+/// A cell remembers whether withdrawals were paid outside the exchange.
+pub const UNPAID_WITHDRAWALS: u16 = 13;
+
 /// The newest format that this release supports.
-pub const NEWEST: u16 = 12;
+pub const NEWEST: u16 = 13;

@@ -187,7 +187,6 @@ impl Market {
     }
 
     /// As [`new`](Self::new), with the kinds of market that a cell of this format has.
-    #[doc(hidden)]
     pub fn in_format(format: u16, id: MarketId, definition: MarketDefinition) -> Result<Self, Refusal> {
         let d = &definition;
         // Checked first, because numbering the runners could overflow `u16`.

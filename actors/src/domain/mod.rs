@@ -16,35 +16,24 @@
 //! | [`archive`] | Settled markets and statements on disk |
 //! | [`containers`] | Data structures |
 //!
-//! The subject folders are private. Other crates name their modules directly, as in `domain::wallet`.
-//!
 //! Everything here is deterministic: no clock (time comes with the command), I/O, randomness, floating point or
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
 //! are listed in `docs/architecture.md`, section 3.
 
-pub(crate) mod archive;
+pub mod archive;
 pub mod cell;
 pub mod command;
-mod compat;
-pub(crate) mod containers;
+pub mod containers;
 pub mod format;
-pub(crate) mod listing;
+pub mod listing;
 pub mod market;
-#[doc(hidden)]
 pub mod matches;
-pub(crate) mod money;
-pub(crate) mod ordering;
-pub(crate) mod oversight;
-pub(crate) mod reads;
+pub mod money;
+pub mod ordering;
+pub mod oversight;
+pub mod reads;
 pub mod records;
-pub(crate) mod retries;
+pub mod retries;
 pub mod sportsbook;
-pub(crate) mod trading;
+pub mod trading;
 pub mod types;
-
-pub use self::compat::*;
-#[doc(hidden)]
-pub use self::{
-    listing::browse,
-    oversight::{corrections, person},
-};

@@ -137,21 +137,24 @@ impl Exchange {
 
     /// Serves a client's call. Returns shortly after its `good_until` plus any bet delay, at the latest.
     ///
-    /// # Errors
-    /// See [`ApiError`].
-    pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
-        self.dispatch(&call, None).await.map(|(response, _)| response)
-    }
-
-    /// As [`Exchange::call`], with the response's details.
+    /// The call is counted in the [statistics](Self::stats) and may be traced. An administrative one is subject to the
+    /// four-eyes policy, and is recorded as an act with `reason`, which may be empty.
     ///
     /// # Errors
-    /// As for [`Exchange::call`].
-    pub async fn call_detailed(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
-        self.respond(call, None).await
+    /// See [`ApiError`].
+    pub async fn call(&self, call: Call, reason: &str) -> Result<(Response, Details), ApiError> {
+        let begun = self.stats.begin(&call.request);
+        let (outcome, delay_ms) = match self.tracer.get() {
+            Some(tracer) if tracer.sample() => {
+                bet_delay::observe(Box::pin(self.call_traced(tracer, call, reason)).as_mut()).await
+            }
+            _ => bet_delay::observe(pin!(self.respond(call, reason))).await,
+        };
+        self.stats.finish(begun, delay_ms, outcome.as_ref().map(|(response, _)| response));
+        bet_delay::pass_on((outcome, delay_ms))
     }
 
-    async fn respond(&self, call: Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
+    async fn respond(&self, call: Call, reason: &str) -> Result<(Response, Details), ApiError> {
         let (mut response, mut details) = self.dispatch(&call, reason).await?;
         // A checkout can be a secret, and only the payer needs it.
         match (call.principal, &mut response) {
@@ -168,7 +171,7 @@ impl Exchange {
         Ok((response, details))
     }
 
-    async fn dispatch(&self, call: &Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
+    async fn dispatch(&self, call: &Call, reason: &str) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         // An instant withdrawal only debits the wallet, so a customer must go through the provider.
         if !self.instant_withdrawals
@@ -209,10 +212,10 @@ impl Exchange {
             Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
             Request::Audit => return Box::pin(self.auditor.audit(call.good_until)).await,
             Request::GetFunds { account } => Box::pin(fan_out.funds(account)).await?,
-            Request::Sportsbook(ref request) => Box::pin(self.sportsbook(call, request, reason)).await?,
+            Request::Sportsbook(ref request) => Box::pin(self.sportsbook(call, request, Some(reason))).await?,
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
-                let reason = reason.filter(|_| request.is_administrative());
+                let reason = request.is_administrative().then_some(reason);
                 return route_because(&self.router, self, cell, call, reason).await;
             }
         };
@@ -231,32 +234,6 @@ impl Exchange {
 
     fn book_gateway<'a>(&'a self, call: &'a Call) -> BookGateway<'a, Self> {
         BookGateway { router: &self.router, leaders: &self.leaders, local: self, call }
-    }
-
-    /// The entry for front ends. As [`Exchange::call_detailed`], but it counts the call in the
-    /// [statistics](Self::stats) and may trace it. An administrative call is subject to the four-eyes policy, and is
-    /// recorded as an act.
-    ///
-    /// # Errors
-    /// As for [`Exchange::call`].
-    pub async fn call_counted(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
-        self.call_because(call, "").await
-    }
-
-    /// As [`Exchange::call_counted`], with a reason for the record of acts.
-    ///
-    /// # Errors
-    /// As for [`Exchange::call`].
-    pub async fn call_because(&self, call: Call, reason: &str) -> Result<(Response, Details), ApiError> {
-        let begun = self.stats.begin(&call.request);
-        let (outcome, delay_ms) = match self.tracer.get() {
-            Some(tracer) if tracer.sample() => {
-                bet_delay::observe(Box::pin(self.call_traced(tracer, call, reason)).as_mut()).await
-            }
-            _ => bet_delay::observe(pin!(self.respond(call, Some(reason)))).await,
-        };
-        self.stats.finish(begun, delay_ms, outcome.as_ref().map(|(response, _)| response));
-        bet_delay::pass_on((outcome, delay_ms))
     }
 
     /// Subscribes to a market. The feed's first read shows whether the market exists.
@@ -370,7 +347,6 @@ impl Exchange {
     }
 
     /// False if this node's replicas show that the cells cannot [revise](PaymentCommand::Revise) a deposit yet.
-    #[doc(hidden)]
     pub fn may_revise_payments(&self) -> bool {
         let formats = self.replicas.iter().map(|replica| replica.read(crate::domain::cell::Cell::format));
         formats.max().is_none_or(|format| format >= crate::domain::format::PAYMENT_SAFEGUARDS)
@@ -429,7 +405,7 @@ impl Exchange {
         let traced = async {
             let trace_id = SpanContext::current().map_or(0, |context| context.trace_id);
             tracing::info!(%request_id, trace_id = %format_args!("{trace_id:032x}"), "tracing a call");
-            self.respond(call, Some(reason)).await
+            self.respond(call, reason).await
         };
         let outcome = span.clone().scope(traced).await;
         span.record(&outcome);
@@ -577,7 +553,6 @@ impl Exchange {
     ///
     /// # Errors
     /// `Held` until a reconciliation is complete. Otherwise as for [`Self::change_meta`].
-    #[doc(hidden)]
     pub async fn resume_if_reconciled(&self) -> Result<(), ApiError> {
         self.auth.catch_up().await?;
         if self.awaits_reconciliation() { Err(ApiError::Held) } else { self.resume().await }
@@ -675,7 +650,6 @@ impl Exchange {
     }
 
     /// The number of open markets in each local cell whose offer is not quoted in full.
-    #[doc(hidden)]
     pub fn withheld_offers(&self) -> Vec<(CellId, u64)> {
         let replicas = self.replicas.iter();
         replicas
@@ -692,19 +666,16 @@ impl Exchange {
     }
 
     /// In each local cell, the feeds' heartbeats that are armed and the number of expiries so far.
-    #[doc(hidden)]
     pub fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::feed_counts))).collect()
     }
 
     /// In each local cell, the corrections so far and the debts that hold gains.
-    #[doc(hidden)]
     pub fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::correction_counts))).collect()
     }
 
     /// The identities that wait for a decision in each local cell.
-    #[doc(hidden)]
     pub fn identities_pending(&self) -> Vec<(CellId, u64)> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::identities_pending))).collect()
     }

@@ -115,7 +115,6 @@ impl Kernel {
 }
 
 /// Creates the empty machine of any cell, the meta cell included.
-#[doc(hidden)]
 pub fn machines(cells: Cells, format: u16, cell: impl Fn(CellId, Cells) -> Cell) -> impl Fn(CellId) -> WithMeta<Cell> {
     move |id| match id {
         CellId::META => WithMeta::Meta(Meta::default()),

@@ -32,20 +32,18 @@ pub struct Limits {
     /// With `None`, there is no payment provider, and customers may use the instant withdrawal.
     pub payments: Option<Terms>,
     /// If set, staff pay the customers' withdrawals that no provider pays.
-    #[doc(hidden)]
     pub staff_payouts: Option<StaffTerms>,
+    /// Whether the operator has not chosen `staff_payouts`. Staff then pay only if no withdrawal was ever paid outside
+    /// the exchange.
+    pub staff_payouts_by_default: bool,
     /// Whether a withdrawal awaits approval if it needs money that came through a provider and was never bet.
-    #[doc(hidden)]
     pub approve_unplayed: bool,
     /// Milliseconds of work per second that one account's reads may cause on this node, and likewise its cross-matched
     /// orders. 0 is no limit.
-    #[doc(hidden)]
     pub account_work_ms: u32,
     /// Resting orders in one market from which an account can place no more, or twice as many in a cell. 0 is no limit.
-    #[doc(hidden)]
     pub resting_orders: usize,
     /// Milliseconds after its closure at which an account's personal data is erased. With `None`, it is kept.
-    #[doc(hidden)]
     pub erase_after_ms: Option<u64>,
 }
 
@@ -69,6 +67,7 @@ impl Default for Limits {
             journal_keep_ms: None,
             payments: None,
             staff_payouts: None,
+            staff_payouts_by_default: false,
             approve_unplayed: false,
             account_work_ms: 0,
             resting_orders: 0,

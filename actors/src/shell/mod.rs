@@ -19,17 +19,14 @@
 mod attach;
 mod audit;
 mod auth;
-#[doc(hidden)]
 pub mod bet_delay;
 mod exchange;
 mod failure;
 mod feed;
 mod journal;
-#[doc(hidden)]
 pub mod kernel;
 mod leader;
 mod limits;
-#[doc(hidden)]
 pub mod payments;
 mod query;
 pub mod recovery;
@@ -38,7 +35,6 @@ mod router;
 mod sportsbook;
 mod status;
 pub mod trace;
-#[doc(hidden)]
 pub mod work;
 
 pub use auth::rights::{is_harmless, permitted, scope_for};

@@ -1,14 +1,16 @@
 //! Rules of administration that need days to pass, or a restore. The simulator's model covers payments.
 
 use stakehold_actors::domain::{
-    admin::{
-        ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, HOLD_MS, HOME, Policy, Role, Roles, StaffId,
-        Standing, UNOPPOSED_MS,
-    },
     cell::Cell,
     command::{Command, Verdict},
     format,
-    login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    oversight::{
+        admin::{
+            ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, HOLD_MS, HOME, Policy, Role, Roles,
+            StaffId, Standing, UNOPPOSED_MS,
+        },
+        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    },
     types::{AccountId, Minor, Reference, Refusal},
 };
 use stakehold_raft::{Cells, Machine as _, Out};

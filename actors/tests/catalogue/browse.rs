@@ -1,11 +1,13 @@
 //! Finding markets by name and category, in the order of their times.
 
 use stakehold_actors::domain::{
-    browse::Browse,
-    catalogue::Catalogue,
     command::Command,
-    events::{Category, Event},
     format,
+    listing::{
+        browse::Browse,
+        catalogue::Catalogue,
+        events::{Category, Event},
+    },
     types::{EventId, MarketDefinition, MarketStatus},
 };
 

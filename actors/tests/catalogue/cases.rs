@@ -1,12 +1,14 @@
 //! A finding gets its hold, whatever cases others have filed.
 
 use stakehold_actors::domain::{
-    admin::{ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, StaffId},
-    cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, Review, Rule, Subject},
     command::{Command, Verdict},
     format,
-    login::{Digest, Holder, UserName},
-    payments::{Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider},
+    money::payments::{Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider},
+    oversight::{
+        admin::{ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, StaffId},
+        cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, Review, Rule, Subject},
+        login::{Digest, Holder, UserName},
+    },
     types::{AccountId, Minor, Refusal},
 };
 

@@ -1,10 +1,10 @@
 //! Results of bets and markets.
 
 use stakehold_actors::domain::{
-    cleared::{ClearedAmounts, ClearedKey},
     command::{Command, Instruction},
     format::CATALOGUE,
-    order_details::BetOutcome,
+    ordering::order_details::BetOutcome,
+    reads::cleared::{ClearedAmounts, ClearedKey},
     types::{MarketResult, Minor, Side},
 };
 

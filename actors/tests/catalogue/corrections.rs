@@ -1,10 +1,10 @@
 //! Corrections of matched bets and non-runners, in each state of a market, and the holds on their gains.
 
 use stakehold_actors::domain::{
-    catalogue::{Catalogue, MarketFlags},
     command::{Command, Instruction, Verdict},
-    corrections::{Bets, Correction, Fix},
     format::NEWEST,
+    listing::catalogue::{Catalogue, MarketFlags},
+    oversight::corrections::{Bets, Correction, Fix},
     records::Record,
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side,

@@ -4,10 +4,10 @@ use std::fmt::Debug;
 
 use stakehold_actors::domain::{
     command::{Command, Instruction},
-    filters::TimeRange,
     format::{DATES_INTERRUPTIONS, FILED_WHEN_SETTLED, FIRST},
-    market_data::{HistoryQuery, TradesQuery},
-    references::{Key, REFUSALS_KEPT},
+    listing::filters::TimeRange,
+    reads::market_data::{HistoryQuery, TradesQuery},
+    retries::references::{Key, REFUSALS_KEPT},
     types::{MarketId, MarketResult, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{Machine, history::Gather};

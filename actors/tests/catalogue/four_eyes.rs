@@ -1,18 +1,22 @@
 //! What the four-eyes thresholds measure, and what else waits when a member of staff does it.
 
 use stakehold_actors::domain::{
-    admin::{ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, Policy, Role, Roles, StaffId},
-    batch::{Batch, BatchOrder},
-    cases::DAY_MS,
-    catalogue::{Catalogue, MarketFlags, MarketUpdate},
     command::{Command, Instruction, Verdict},
     format,
-    login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    listing::catalogue::{Catalogue, MarketFlags, MarketUpdate},
     matches::MatchAction,
-    payments::{Currency, Flow, NewPayment, PaymentCommand, PaymentId, Provider},
-    protection::{HOUR_MS, ProtectionChange},
+    money::payments::{Currency, Flow, NewPayment, PaymentCommand, PaymentId, Provider},
+    ordering::{
+        batch::{Batch, BatchOrder},
+        starting_price::SpTerms,
+    },
+    oversight::{
+        admin::{ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, Policy, Role, Roles, StaffId},
+        cases::DAY_MS,
+        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+        protection::{HOUR_MS, ProtectionChange},
+    },
     sportsbook::{BookCommand, FeedOdds, HouseTerms, OddsSource, Offer},
-    starting_price::SpTerms,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderRequest, Refusal,
         RunnerId, Side,

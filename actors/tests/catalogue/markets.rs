@@ -1,11 +1,13 @@
 //! Events, catalogue entries and versions.
 
 use stakehold_actors::domain::{
-    catalogue::{Catalogue, MarketFlags, MarketUpdate, RunnerCatalogue},
     command::{Command, Effect, Instruction, Verdict},
-    events::{Category, Event},
-    filters::{EventFilter, MarketFilter, TimeRange},
     format::CATALOGUE,
+    listing::{
+        catalogue::{Catalogue, MarketFlags, MarketUpdate, RunnerCatalogue},
+        events::{Category, Event},
+        filters::{EventFilter, MarketFilter, TimeRange},
+    },
     records::Record,
     types::{
         EventId, MarketDefinition, MarketResult, MarketStatus, Minor, OrderRequest, Persistence, Refusal, RunnerId,
@@ -170,7 +172,7 @@ fn the_largest_market_has_a_record_under_a_mebibyte() {
     assert_eq!(catalogue(31).validate(&definition).unwrap_err().field, "metadata");
     let mut rig = Rig::new(CATALOGUE);
     rig.market_with(definition.clone(), catalogue(30));
-    let bytes = postcard::to_stdvec(&rig.records().pop()).unwrap().len();
+    let bytes = postcard::to_vec(&rig.records().pop()).unwrap().len();
     assert!((900_000..1_000_000).contains(&bytes), "{bytes}");
 }
 

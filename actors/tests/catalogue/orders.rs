@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     command::{Command, Instruction, Replacement, WhichOrder},
     format::CATALOGUE,
-    order_details::{LapseReason, ORDER_FILLS_MAX},
+    ordering::order_details::{LapseReason, ORDER_FILLS_MAX},
     records::Record,
     types::{MarketResult, Minor, Persistence, Refusal, RunnerId, Side},
 };

@@ -1,9 +1,9 @@
 //! The payouts that a correction could take back.
 
 use stakehold_actors::domain::{
-    admin::{AdminOutcome, AdminQuery},
     command::{Command, Instruction},
     format,
+    oversight::admin::{AdminOutcome, AdminQuery},
     types::{AccountId, OrderRequest, Side},
 };
 

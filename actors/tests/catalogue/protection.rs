@@ -1,11 +1,13 @@
 //! Limits, bars and holds at their boundaries. The simulator's model covers them across cells.
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, Attributed, Policy, StaffId},
-    cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, HOLDS_PER_HOUR_MAX, Review, Rule, Subject},
     command::{Command, Effect, Fund, Instruction, Verdict},
     format,
-    protection::{CONFIRMATION_MS, COOLING_OFF_MS, HOUR_MS, LimitKey, LimitKind, Period, ProtectionChange},
+    oversight::{
+        admin::{Actor, AdminCommand, Attributed, Policy, StaffId},
+        cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, HOLDS_PER_HOUR_MAX, Review, Rule, Subject},
+        protection::{CONFIRMATION_MS, COOLING_OFF_MS, HOUR_MS, LimitKey, LimitKind, Period, ProtectionChange},
+    },
     types::{AccountId, MarketId, Minor, Refusal, Side},
 };
 use stakehold_raft::Out;

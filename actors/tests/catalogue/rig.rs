@@ -4,15 +4,16 @@
 use stakehold_actors::{
     api::OrdersPage,
     domain::{
-        catalogue::{Catalogue, MarketState},
+        archive::{filed_details::Selection, statement::Filing},
         cell::Cell,
-        cleared::ClearedMarket,
         command::{Command, Effect, Fund, Instruction, Verdict},
-        filed_details::Selection,
-        options::{MarketOptions, NonRunners},
-        order_details::{OrderDetail, OrderRefs},
+        listing::{
+            catalogue::{Catalogue, MarketState},
+            options::{MarketOptions, NonRunners},
+        },
+        ordering::order_details::{OrderDetail, OrderRefs},
+        reads::cleared::ClearedMarket,
         records::Record,
-        statement::Filing,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, Persistence,
             Reference, Refusal, RunnerId, Side, WinFraction,

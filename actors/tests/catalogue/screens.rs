@@ -1,11 +1,10 @@
 //! Positions, depth, price history and trades.
 
 use stakehold_actors::domain::{
-    catalogue::Catalogue,
     command::Effect,
-    filters::TimeRange,
     format::CATALOGUE,
-    market_data::{CANDLES_MAX, HistoryQuery, TradesQuery},
+    listing::{catalogue::Catalogue, filters::TimeRange},
+    reads::market_data::{CANDLES_MAX, HistoryQuery, TradesQuery},
     types::{EventId, MarketDefinition, Minor, Side},
 };
 

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    catalogue::Catalogue,
     command::{Command, Effect, Verdict},
-    events::Event,
     format::CATALOGUE,
-    market_data::TradesQuery,
+    listing::{catalogue::Catalogue, events::Event},
+    reads::market_data::TradesQuery,
     records::Record,
     types::{EventId, Minor, Refusal},
 };

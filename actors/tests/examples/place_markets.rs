@@ -1,7 +1,7 @@
 //! Exposure with several winners in a large field, since a small field can give the right result by chance.
 
 use stakehold_actors::domain::{
-    position::{Outcomes, Position},
+    trading::position::{Outcomes, Position},
     types::Minor,
 };
 

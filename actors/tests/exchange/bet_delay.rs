@@ -8,7 +8,7 @@ use std::{
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
-        delay::DelayRules,
+        ordering::delay::DelayRules,
         types::{Refusal, Side},
     },
     shell::Limits,
@@ -16,6 +16,7 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 use tokio::time::{Instant, timeout};
 
+use super::support::plain;
 use crate::exchange::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster, wallet};
 
 /// A cell admits 2,048 new orders at a time. A five-second bet delay must not limit it to 400 per second.
@@ -82,7 +83,7 @@ async fn an_expired_attempt_does_not_fail_its_retry() {
         let name = format!("late-by-{late_ms}");
         let good_until = gateway.usual_deadline() - Limits::default().deadline_ms - late_ms;
         let request = Request::Place { account: ada, market, reference: reference(&name), orders: vec![bet.clone()] };
-        let late = gateway.call(Call { principal: Principal::Operator, request_id: 0, good_until, request });
+        let late = plain(gateway.call(Call { principal: Principal::Operator, request_id: 0, good_until, request }, ""));
         let (late, again) = tokio::join!(biased; late, place(&cluster, 1, ada, market, &name, bet.clone()));
         assert_eq!(late, Err(ApiError::Unavailable), "{name}");
         again.outcome.expect("it rests");
@@ -133,7 +134,7 @@ async fn a_retry_omits_the_arrival_time_for_an_older_leader() {
             0 => ApiError::Unknown,
             _ => ApiError::Invalid("this node does not know that question".into()),
         };
-        replier.reply(&postcard::to_stdvec(&(5u8, 0u8, error)).unwrap());
+        replier.reply(&postcard::to_vec(&(5u8, 0u8, error)).unwrap());
     });
     let mut leadership = older.cell(CellId(0)).unwrap().on_leadership();
     timeout(Duration::from_secs(60), leadership.wait_for(|lead| lead.leading)).await.expect("handed back").unwrap();

@@ -5,6 +5,7 @@ use stakehold_actors::api::Call;
 use stakehold_raft::CellId;
 use tokio::time::sleep;
 
+use super::support::plain;
 use super::*;
 
 const CELLS: u16 = 4;
@@ -58,9 +59,9 @@ async fn the_fundings_of_a_call_travel_in_one_request() {
         orders[2].runner = RunnerId(third_runner);
         let request = Request::Place { account, market, reference: reference(&placed.to_string()), orders };
         let (request_id, good_until) = (0x0123_4567_89ab_cdef, exchange.usual_deadline());
-        let call = exchange.call(Call { principal: Principal::Operator, request_id, good_until, request });
+        let call = plain(exchange.call(Call { principal: Principal::Operator, request_id, good_until, request }, ""));
         let (response, sent) = cluster.record_traffic(call).await;
-        let (ids, id) = (accepted(response), postcard::to_stdvec(&request_id).unwrap());
+        let (ids, id) = (accepted(response), postcard::to_vec(&request_id).unwrap());
         assert!(ids.len() == placed && ids.is_sorted(), "{ids:?}");
         assert_eq!(sent.windows(id.len()).filter(|bytes| *bytes == id).count(), requests);
     }
@@ -94,7 +95,8 @@ async fn fundings_that_are_lost_with_the_wallets_leader_are_retried_and_charged_
         let ((_, market), (account, _)) = (populate(&cluster, 0).await, populate(&cluster, cell).await);
         let (exchange, victim) = (cluster.exchange(leader(&cluster, 0)).clone(), leader(&cluster, cell));
         let (request, good_until) = (backs(account, market, "lost", 20), exchange.usual_deadline());
-        let call = exchange.call(Call { principal: Principal::Operator, request_id: 0, good_until, request });
+        let call =
+            plain(exchange.call(Call { principal: Principal::Operator, request_id: 0, good_until, request }, ""));
         let crash = async {
             sleep(SYNC / 2).await;
             assert_eq!(cluster.exchange(victim).load().calls, 20);

@@ -3,9 +3,9 @@
 use stakehold_actors::{
     api::{ApiError, Call, Details, OrdersPage, Principal, Request, Response},
     domain::{
-        cleared::ClearedAmounts,
-        events::Event,
-        order_details::OrderRefs,
+        listing::events::Event,
+        ordering::order_details::OrderRefs,
+        reads::cleared::ClearedAmounts,
         types::{EventId, Minor, OrderId, Refusal, Side},
     },
 };
@@ -15,7 +15,7 @@ use crate::exchange::{account, market, order, place, reference, support::Cluster
 async fn detailed(cluster: &Cluster, request: Request) -> (Response, Details) {
     let exchange = cluster.exchange(2);
     let call = Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
-    exchange.call_detailed(call).await.expect("answered")
+    exchange.call(call, "").await.expect("answered")
 }
 
 #[tokio::test(start_paused = true)]

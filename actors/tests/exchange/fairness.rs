@@ -5,8 +5,8 @@ use std::time::Duration;
 use stakehold_actors::{
     api::{ApiError, Call, NewOrder, Principal, Request, Response},
     domain::{
-        delay::DelayRules,
-        options::MarketOptions,
+        listing::options::MarketOptions,
+        ordering::delay::DelayRules,
         types::{AccountId, EventId, MarketDefinition, MarketId, Refusal, Side},
     },
     shell::Limits,
@@ -200,7 +200,7 @@ async fn the_latency_of_a_bet_leaves_out_its_delay_on_every_gateway() {
             let request = Request::Place { account, market, reference: reference(&format!("n{node}")), orders };
             let call =
                 Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
-            exchange.call_counted(call).await.unwrap();
+            exchange.call(call, "").await.unwrap();
         }
         assert!(began.elapsed() >= Duration::from_secs(6));
         sleep(Duration::from_secs(1)).await;

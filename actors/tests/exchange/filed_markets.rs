@@ -5,10 +5,12 @@ use std::time::Duration;
 use stakehold_actors::{
     api::{ApiError, Call, CancelOrder, Details, OrdersPage, Principal, Request, Response, WhichOrder},
     domain::{
-        batch::{Amendment, Amendments, Batch, BatchOrder},
-        filters::TimeRange,
-        market_data::{HistoryQuery, TradesQuery},
-        order_details::OrderRefs,
+        listing::filters::TimeRange,
+        ordering::{
+            batch::{Amendment, Amendments, Batch, BatchOrder},
+            order_details::OrderRefs,
+        },
+        reads::market_data::{HistoryQuery, TradesQuery},
         types::{AccountId, MarketId, Minor, OrderId, Refusal, Side},
     },
 };
@@ -24,7 +26,7 @@ async fn ask(cluster: &Cluster, node: u16, requests: &[Request]) -> Vec<Result<(
     for request in requests.iter().cloned() {
         let call =
             Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
-        answers.push(exchange.call_detailed(call).await);
+        answers.push(exchange.call(call, "").await);
     }
     answers
 }

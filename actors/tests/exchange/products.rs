@@ -5,10 +5,12 @@ use std::time::Duration;
 use stakehold_actors::{
     api::{ApiError, Call, CancelOrder, NewOrder, Principal, Request, Response, WhichOrder},
     domain::{
-        batch::{Batch, BatchOrder, BatchRefusal},
-        cash_out::CashOut,
-        options::MarketOptions,
-        order_details::OrderRefs,
+        listing::options::MarketOptions,
+        ordering::{
+            batch::{Batch, BatchOrder, BatchRefusal},
+            cash_out::CashOut,
+            order_details::OrderRefs,
+        },
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Refusal, RunnerId, Side, WinFraction,
         },
@@ -134,7 +136,7 @@ async fn funds_include_a_payout_at_once_and_every_node_audits_the_house() {
             good_until: exchange.usual_deadline(),
             request: Request::Audit,
         };
-        let Ok((Response::Audit(audit), details)) = exchange.call_detailed(call).await else { panic!("no audit") };
+        let Ok((Response::Audit(audit), details)) = exchange.call(call, "").await else { panic!("no audit") };
         assert_eq!((audit.available + audit.commission + audit.rounding, details.cross), (audit.external, 8));
     }
 }

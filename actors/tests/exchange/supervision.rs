@@ -119,7 +119,7 @@ async fn a_wallet_actor_that_panics_answers_unknown_and_a_retry_withdraws_once()
     // Too short for the gateway to retry.
     let good_until = cluster.host(1).now_ms() + 10;
     let call = Call { principal: Principal::Operator, request_id: 0, good_until, request: request.clone() };
-    assert_eq!(cluster.exchange(1).call(call).await, Err(ApiError::Unknown));
+    assert_eq!(cluster.exchange(1).call(call, "").await, Err(ApiError::Unknown));
     cluster.call(2, request).await.unwrap();
     assert_recovered(&cluster, account, 6_000, [("market", 0), ("wallet", 1)]).await;
 }

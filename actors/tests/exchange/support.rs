@@ -11,8 +11,8 @@ use std::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use stakehold_actors::{
-    api::{ApiError, Call, Principal, Request, Response},
-    domain::{cell::Cell, command::Command, format, statement::Filing},
+    api::{ApiError, Call, Details, Principal, Request, Response},
+    domain::{archive::statement::Filing, cell::Cell, command::Command, format},
     shell::{Exchange, Limits},
 };
 use stakehold_raft::{
@@ -345,6 +345,11 @@ impl Cluster {
     pub async fn call_as(&self, principal: Principal, node: u16, request: Request) -> Result<Response, ApiError> {
         let exchange = self.exchange(node);
         let request_id = self.calls.fetch_add(1, Ordering::Relaxed);
-        exchange.call(Call { principal, request_id, good_until: exchange.usual_deadline(), request }).await
+        plain(exchange.call(Call { principal, request_id, good_until: exchange.usual_deadline(), request }, "")).await
     }
+}
+
+/// The outcome of a call, without the details.
+pub async fn plain(call: impl Future<Output = Result<(Response, Details), ApiError>>) -> Result<Response, ApiError> {
+    call.await.map(|(response, _)| response)
 }

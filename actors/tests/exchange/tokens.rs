@@ -113,7 +113,7 @@ async fn a_leader_that_predates_leases_grants_one_to_connected_followers() {
     let (_, older) = cluster.boot_host(leader).await;
     // The exact response of such a release: a failure (5) with an API error (0).
     let not_known = (5u8, 0u8, ApiError::Invalid("this node does not know that question".into()));
-    older.serve(move |_, _, replier| replier.reply(&postcard::to_stdvec(&not_known).unwrap()));
+    older.serve(move |_, _, replier| replier.reply(&postcard::to_vec(&not_known).unwrap()));
     let meta = older.cell(CellId::META).unwrap();
     timeout(LEASE * 12, meta.on_leadership().wait_for(|lead| lead.leading)).await.expect("it is handed back").unwrap();
     let (near, far) = (leader % 3 + 1, (leader + 1) % 3 + 1);

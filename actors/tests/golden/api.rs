@@ -9,10 +9,10 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        batch::BatchRefusal,
-        market_data::DepthView,
-        options::{MarketOptions, NonRunners},
-        paging::Paged,
+        containers::paging::Paged,
+        listing::options::{MarketOptions, NonRunners},
+        ordering::batch::BatchRefusal,
+        reads::market_data::DepthView,
         types::{EventId, MarketResult, MarketStatus, Minor, Persistence, Refusal, Side},
     },
 };
@@ -444,7 +444,7 @@ fn error_encoding_is_stable() {
             "disk full": ApiError::DiskFull { .. } => ApiError::DiskFull { retry_after_ms: 1_000 },
             "held": ApiError::Held => ApiError::Held,
             "approval required": ApiError::ApprovalRequired { .. } =>
-                ApiError::ApprovalRequired { approval: stakehold_actors::domain::admin::ApprovalId(1_061) },
+                ApiError::ApprovalRequired { approval: stakehold_actors::domain::oversight::admin::ApprovalId(1_061) },
             "fresh login required": ApiError::FreshLoginRequired => ApiError::FreshLoginRequired,
         });
     });

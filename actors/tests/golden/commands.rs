@@ -6,13 +6,15 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Roles, StaffId},
         cell::Cell,
         command::{Command, Fund},
-        ledger_log::SaltSecret,
-        login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand, PasswordHash, UserName},
-        options::{MarketOptions, NonRunners},
-        person::{Details, Gate, Gates, Identity, PersonAction, Registration},
+        listing::options::{MarketOptions, NonRunners},
+        oversight::{
+            admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Roles, StaffId},
+            ledger_log::SaltSecret,
+            login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand, PasswordHash, UserName},
+            person::{Details, Gate, Gates, Identity, PersonAction, Registration},
+        },
         sportsbook::BookCommand,
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
@@ -164,7 +166,7 @@ fn command_encoding_is_stable() {
             "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
             "match": Command::Match { .. } => Command::Match { call: crate::golden::matches::call(), is_firm: true },
             "correct": Command::Correct(_) => {
-                use stakehold_actors::domain::corrections::{Bets, Correction, Fix};
+                use stakehold_actors::domain::oversight::corrections::{Bets, Correction, Fix};
                 let bets = Bets { orders: vec![ORDER], account: Some(ACCOUNT), span: Some((1, 2)) };
                 let fix = Fix::VoidBets { market: MARKET, bets };
                 Command::Correct(Box::new(Correction { fix, note: "late".into(), reference: reference("fix-1") }))

@@ -3,17 +3,21 @@
 use stakehold_actors::{
     api::{Principal, WhichOrder},
     domain::{
-        admin::{ApprovalId, Roles, StaffId},
+        archive::statement::LineKind,
         command::{CollectKind, CreditKind, IndexedReplacement, Instruction},
-        deadlines::Deadline,
-        ledger::{Account, Posting},
-        options::NonRunners,
-        order_details::{BetOutcome, LapseReason},
-        payments::Provider,
+        listing::options::NonRunners,
+        money::{
+            ledger::{Account, Posting},
+            payments::Provider,
+        },
+        ordering::{
+            deadlines::Deadline,
+            order_details::{BetOutcome, LapseReason},
+            starting_price::{OrderType, Reconciliation},
+        },
+        oversight::admin::{ApprovalId, Roles, StaffId},
         records::FillKind,
-        references::{Key, Stored},
-        starting_price::{OrderType, Reconciliation},
-        statement::LineKind,
+        retries::references::{Key, Stored},
         types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
     },
 };

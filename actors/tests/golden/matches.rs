@@ -1,10 +1,12 @@
 //! Samples of a call on a match and its view, and of a search and its answer.
 
 use stakehold_actors::domain::{
-    browse::{Browse, Browsed, Found, Group, Place},
-    events::Category,
+    containers::paging::Paged,
+    listing::{
+        browse::{Browse, Browsed, Found, Group, Place},
+        events::Category,
+    },
     matches::{MatchAction, MatchCall, MatchMarket, MatchView, RuleKind, Scoreboard},
-    paging::Paged,
     types::{EventId, MarketStatus, Refusal},
 };
 

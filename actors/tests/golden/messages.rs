@@ -2,8 +2,8 @@
 //! sender did.
 
 use stakehold_actors::domain::{
-    admin::{Policy, Standing},
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message},
+    oversight::admin::{Policy, Standing},
     sportsbook::BookMessage,
     types::{AccountId, Minor, Refusal},
 };
@@ -62,12 +62,12 @@ fn message_encoding_is_stable() {
             "barred": Message::Barred { .. } => Message::Barred { account: ACCOUNT, until: 1_700_000_000_000 },
             "sportsbook": Message::Sportsbook(_) => Message::Sportsbook(Box::new(BookMessage::Terms(TERMS))),
             "forget": Message::Forget { .. } => Message::Forget {
-                key: stakehold_actors::domain::login::UserName::new("ada").unwrap().key(),
+                key: stakehold_actors::domain::oversight::login::UserName::new("ada").unwrap().key(),
                 account: ACCOUNT,
             },
             "unverified": Message::Unverified { .. } => Message::Unverified { account: ACCOUNT, is_stopped: true },
             "correction": Message::Correction(_) => Message::Correction(Box::new(
-                stakehold_actors::domain::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
+                stakehold_actors::domain::oversight::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
             )),
         });
     });

@@ -21,7 +21,7 @@ mod sportsbook;
 
 use stakehold_actors::domain::{
     command::{Admission, Instruction, Replacement},
-    delay::DelayRules,
+    ordering::delay::DelayRules,
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side},
 };
 

@@ -3,15 +3,15 @@
 use stakehold_actors::{
     api::payments::PaymentRequest,
     domain::{
-        admin::Actor,
         cell::Cell,
         command::{Command, Verdict},
+        containers::paging::Paged,
         format,
-        paging::Paged,
-        payments::{
+        money::payments::{
             Currency, Dispute, Facts, Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
             PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Provider, StaffStep,
         },
+        oversight::admin::Actor,
         records::PaymentKind,
         types::Minor,
     },

@@ -1,12 +1,13 @@
 //! What a cell stores for good: its journal's records and archived order details.
 
 use stakehold_actors::domain::{
-    admin::{Act, ActKey, ActOutcome, Actor, ApprovalId, Deed, StaffId},
-    filed_details::UnsettledBet,
-    filed_orders::Sheet,
-    ledger::{Account, Checkpoint, Posting},
-    order_details::LapseReason,
-    protection::ProtectionEvent,
+    archive::{filed_details::UnsettledBet, filed_orders::Sheet},
+    money::ledger::{Account, Checkpoint, Posting},
+    ordering::order_details::LapseReason,
+    oversight::{
+        admin::{Act, ActKey, ActOutcome, Actor, ApprovalId, Deed, StaffId},
+        protection::ProtectionEvent,
+    },
     records::{Fill, FillKind, LoginKind, PaymentKind, Record},
     types::{Minor, Side},
 };

@@ -1,26 +1,34 @@
 //! Samples of the catalogue, order details and reports.
 
 use stakehold_actors::domain::{
-    admin::Actor,
-    batch::{Amendment, Amendments, Batch, BatchOrder},
-    cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
-    cash_out::{CashOut, CashOutRecord, CashedOut, Hedge, Quote},
-    catalogue::{
-        BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
+    listing::{
+        catalogue::{
+            BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
+        },
+        events::{Category, Event},
+        filters::{EventFilter, MarketFilter, TimeRange},
+        options::NonRunners,
     },
-    cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
-    events::{Category, Event},
-    filters::{EventFilter, MarketFilter, TimeRange},
-    market_data::{
-        Candle, HistoryQuery, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
-        TradesQuery,
+    ordering::{
+        batch::{Amendment, Amendments, Batch, BatchOrder},
+        cash_out::{CashOut, CashOutRecord, CashedOut, Hedge, Quote},
+        order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
+        starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
     },
-    options::NonRunners,
-    order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
-    protection::{
-        Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionView,
+    oversight::{
+        admin::Actor,
+        cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
+        protection::{
+            Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionView,
+        },
     },
-    starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
+    reads::{
+        cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
+        market_data::{
+            Candle, HistoryQuery, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
+            TradesQuery,
+        },
+    },
     types::{EventId, MarketStatus, Minor, Persistence, Side},
 };
 

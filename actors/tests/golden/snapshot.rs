@@ -315,6 +315,7 @@ fn snapshots_are_stable_and_restore() {
             ("cell of format 11", populated_in_format(format::MARKET_OPTIONS)),
             ("cell of format 11 with a filed and a sealed market", filing),
             ("cell of format 12", populated_in_format(format::MARKET_SAFEGUARDS)),
+            ("cell of format 13", populated_in_format(format::UNPAID_WITHDRAWALS)),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {

@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::{Access, CancelOrder, Kind, OrdersPage, Request, Retry, RoutingKey, WhichOrder},
     domain::{
-        batch::Amendments,
+        ordering::batch::Amendments,
         types::{EventId, Reference},
     },
 };

@@ -3,8 +3,8 @@
 use stakehold_actors::{
     api::sportsbook::{BookRequest, BookResponse},
     domain::{
-        batch::BatchRefusal,
-        paging::Paged,
+        containers::paging::Paged,
+        ordering::batch::BatchRefusal,
         sportsbook::{
             BookCommand, BookMessage, Derivation, EachWay, Exposure, FeedOdds, HouseTerms, HouseTotals, Leg,
             LegQuestion, LegRequest, LegResult, LegRisk, LegTerms, OddsSource, OddsView, Offer, OfferView, Outcome,

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use stakehold_actors::domain::{
-    batch::BatchRefusal,
     cell::Cell,
     command::{Command, Message, Verdict},
     format,
+    ordering::batch::BatchRefusal,
     sportsbook::{
         BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedLeg, PricedTicket, Ticket,
         TicketId, TicketRequest,

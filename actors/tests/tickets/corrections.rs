@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    corrections::{Correction, Fix},
+    oversight::corrections::{Correction, Fix},
     sportsbook::{HouseTotals, TicketStatus},
     types::{Minor, RunnerId},
 };

@@ -6,9 +6,9 @@ mod races;
 mod safeguards;
 
 use stakehold_actors::domain::{
-    batch::BatchRefusal,
     command::Command,
     format,
+    ordering::batch::BatchRefusal,
     sportsbook::{BookCommand, HouseTotals, PricedTicket, TicketId, TicketStatus},
     types::{Minor, Refusal, RunnerId},
 };

@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    options::{MarketOptions, NonRunners},
+    listing::options::{MarketOptions, NonRunners},
     sportsbook::{
         BookCommand, FeedOdds, LegRequest, OddsSource, OddsView, Offer, PricePolicy, PricedLeg, PricedTicket, TicketId,
         TicketRequest, Withheld,

@@ -42,7 +42,6 @@ pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
 }
 
 /// 256 random bits in hex.
-#[doc(hidden)]
 pub fn new_secret(entropy: &dyn Entropy) -> String {
     let mut secret = [0u8; 32];
     for chunk in secret.as_chunks_mut().0 {

@@ -1,7 +1,7 @@
 //! The records of the fake payment provider, without I/O. `dev` serves them, and the simulator uses them directly.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::{cases::DAY_MS, payments::Flow, types::Minor};
+use stakehold_actors::domain::{money::payments::Flow, oversight::cases::DAY_MS, types::Minor};
 
 use crate::protocol::payments::generic::{Dispute, Order, Page, Record, Status};
 
@@ -83,7 +83,6 @@ impl Books {
         self.records().map(Self::net).sum()
     }
 
-    #[doc(hidden)]
     pub fn net(record: &Record) -> Minor {
         let disputed: Minor = record.disputes.iter().filter(|dispute| !dispute.won).map(|dispute| dispute.amount).sum();
         match (record.flow, record.status) {

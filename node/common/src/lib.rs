@@ -1,5 +1,5 @@
-//! What the server, the tools and the simulator of `stakehold` share. This package is not a released interface: use the
-//! re-exports in `stakehold`.
+//! What the server, the tools and the simulator of `stakehold` share. Other programs use the [`client`] and
+//! the [`protocol`] through `stakehold`.
 //!
 //! Outside tests, a module imports only from the rows below its own.
 //!

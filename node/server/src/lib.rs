@@ -1,4 +1,4 @@
-//! One node of `stakehold`. This package is not a released interface: use the re-exports in `stakehold`.
+//! One node of `stakehold`. This package has no stable interface.
 //!
 //! - [`server`]: assembles a node. Start at [`server::node`].
 //! - [`frontend`]: the HTTP and QUIC front ends, and the service that they share. Start at [`frontend::http::answer`]

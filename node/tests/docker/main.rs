@@ -21,14 +21,12 @@ use rustix::{
     io::Errno,
     process::{Pid, test_kill_process},
 };
-use stakehold::{
-    client::{Client, Target, target::NodeAddress},
-    tools::harness::Ports,
-};
+use stakehold::client::{Client, Target, target::NodeAddress};
 use stakehold_actors::{
     api::{AuditView, ClusterStatus, NewOrder, Request, Response},
     domain::types::{AccountId, EventId, MarketDefinition, MarketId, Minor, OrderView, Reference, RunnerId, Side},
 };
+use stakehold_tools::tools::harness::Ports;
 use tokio::time::{sleep, timeout};
 
 /// A cold build of everything on a small machine.

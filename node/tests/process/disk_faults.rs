@@ -17,14 +17,12 @@ use std::{
 };
 
 use crate::support::two_runners;
-use stakehold::{
-    client::{Client, ClientError, Target},
-    tools::harness::{Cluster, HarnessError},
-};
+use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, CancelOrder, ClusterStatus, NewOrder, Request, Response, WhichOrder},
     domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId, Side},
 };
+use stakehold_tools::tools::harness::{Cluster, HarnessError};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::{machine, metrics, program};

@@ -12,14 +12,12 @@ use std::{
     time::Duration,
 };
 
-use stakehold::{
-    client::{Client, ClientError, Target},
-    tools::harness::{Cluster, Layout},
-};
+use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, ClusterStatus, Request, Response},
     domain::types::{AccountId, Minor, Reference},
 };
+use stakehold_tools::tools::harness::{Cluster, Layout};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::{metrics, program};

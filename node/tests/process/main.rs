@@ -13,7 +13,7 @@ mod integrity;
 mod monitoring;
 mod payments;
 mod program;
-mod released_client;
+mod released;
 mod replay_and_bench;
 mod security;
 mod sportsbook;

@@ -12,11 +12,9 @@ use std::{
 };
 
 use serde_json::Value;
-use stakehold::{
-    client::{Client, HttpClient},
-    tools::{fake_provider::FakeProvider, harness::Cluster},
-};
+use stakehold::client::{Client, HttpClient};
 use stakehold_actors::{api::Request, domain::types::AccountId};
+use stakehold_tools::tools::{fake_provider::FakeProvider, harness::Cluster};
 use tokio::time::{sleep, timeout};
 
 use crate::support::{metrics, program};

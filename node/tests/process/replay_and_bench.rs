@@ -4,22 +4,20 @@ use std::{path::Path, process::Stdio, sync::Arc, time::Duration};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
-use stakehold::{
-    client::{
-        Target,
-        cluster::{Exchange as _, Nodes},
-        target::NodeAddress,
-    },
-    tools::{
-        bench::run::{Mode, Options, Target as Measured, run as measure},
-        harness::{Cluster, Node, Usage},
-        replay::{
-            report::Notes,
-            run::{Speed, run as replay},
-        },
-    },
+use stakehold::client::{
+    Target,
+    cluster::{Exchange as _, Nodes},
+    target::NodeAddress,
 };
 use stakehold_actors::api::{AuditView, Request, Response};
+use stakehold_tools::tools::{
+    bench::run::{Mode, Options, Target as Measured, run as measure},
+    harness::{Cluster, Node, Usage},
+    replay::{
+        report::Notes,
+        run::{Speed, run as replay},
+    },
+};
 use tokio::{
     io::AsyncWriteExt as _,
     process::{Child, Command},
@@ -114,7 +112,7 @@ impl Shell {
 
     async fn audit(&self) -> AuditView {
         let nodes = Nodes::new(&self.cluster.target(), false).unwrap();
-        match stakehold::tools::bench::setup::insist(&*nodes, Request::Audit).await.unwrap() {
+        match stakehold_tools::tools::bench::setup::insist(&*nodes, Request::Audit).await.unwrap() {
             Response::Audit(audit) => *audit,
             other => panic!("{other:?}"),
         }

@@ -8,10 +8,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold::{
-    client::{Client, ClientError, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
@@ -19,6 +16,7 @@ use stakehold_actors::{
         types::{AccountId, Refusal},
     },
 };
+use stakehold_tools::tools::harness::Cluster;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::program;

@@ -3,7 +3,7 @@
 use super::*;
 
 fn parse(file: &str, text: &str) -> Vec<Module> {
-    source::parse(file.as_ref(), text, Tests::Skip)
+    source::parse(file.as_ref(), text)
 }
 
 /// Whether `statements`, as a function's body, mention `name`.
@@ -137,32 +137,8 @@ fn layers_allow_only_downward_imports() {
 }
 
 #[test]
-fn aliases_are_found_in_tests_and_in_other_crates() {
-    for (file, code, expected) in [
-        ("node/src/lib.rs", "#[cfg(test)] mod tests { use super::files; }", 1),
-        ("node/src/lib.rs", "use crate::sys::files;", 0),
-        ("sim/src/lib.rs", "use stakehold::{bridge::protocol, exchange, server};", 2),
-        ("sim/src/lib.rs", "use crate::files;", 0),
-    ] {
-        let modules = source::parse(file.as_ref(), code, Tests::Include);
-        assert_eq!(check_aliases(&modules, &compat_aliases(&PRODUCTION)).len(), expected, "{file}: {code}");
-    }
-}
-
-#[test]
 fn an_upward_dependency_is_found() {
     for (line, expected) in [("stakehold-raft.workspace = true", 0), ("stakehold = { path = \"../node\" }", 1)] {
         assert_eq!(check_dependencies("actors", line, &["stakehold-raft"]).len(), expected, "{line}");
     }
-}
-
-#[test]
-fn public_paths_follow_re_exports_and_skip_what_is_hidden() {
-    let inner = "pub mod a { pub fn f() {} pub(crate) fn g() {} #[doc(hidden)] pub struct H; mod b { pub struct I; } }";
-    let outer =
-        "pub use inner::a; mod room { pub mod m { pub const C: u8 = 0; } } mod compat { pub use super::room::m; }
-                 pub use self::compat::*; #[doc(hidden)] pub mod hidden { pub struct J; }";
-    let crates =
-        Crates([("inner", inner), ("outer", outer)].map(|(name, text)| (name, parse("src/lib.rs", text))).into());
-    assert_eq!(Vec::from_iter(crates.public_paths("outer")), ["outer::a", "outer::a::f", "outer::m", "outer::m::C"]);
 }

@@ -1,29 +1,17 @@
 //! Enforces the architecture on the sources: the seam, the purity of the domain, the layers inside the crates and the
 //! dependencies between them.
 //!
-//! This file states the rules. `source` parses the crates, `rules` and `surface` check them, and `cases` tests the
-//! checker. `released` lists the public paths.
+//! This file states the rules. `source` parses the crates, `rules` checks them, and `cases` tests the checker.
 
 mod cases;
 mod rules;
 mod source;
-mod surface;
 
-/// Fails to compile if a public path disappears. When an item moves, re-export it and leave these lists as they are.
-#[expect(unused_imports, reason = "resolving the imports is the test")]
-mod released {
-    mod actors;
-    mod aliases;
-    mod node;
-    mod raft;
-}
-
-use std::{collections::BTreeSet, fs, path::PathBuf, sync::LazyLock};
+use std::{fs, path::PathBuf, sync::LazyLock};
 
 use self::{
-    rules::{Ban, Layers, check_aliases, check_dependencies, compat_aliases},
-    source::{Module, Tests, load, workspace},
-    surface::Crates,
+    rules::{Ban, Layers, check_dependencies},
+    source::{Module, load, workspace},
 };
 
 const BELOW_THE_NODE: &[&str] = &["raft/src", "actors/src"];
@@ -136,34 +124,18 @@ const CRATES: [(&str, &[&str]); 7] = [
     ("sim", &["stakehold-raft", "stakehold-actors", "stakehold-common"]),
 ];
 
-/// Each library's name and directory, and for a released one the file that lists its public paths.
-const LIBRARIES: [(&str, &str, Option<&str>); 7] = [
-    ("stakehold_raft", "raft", Some("node/tests/structure/released/raft.rs")),
-    ("stakehold_actors", "actors", Some("node/tests/structure/released/actors.rs")),
-    ("stakehold_common", "node/common", None),
-    ("stakehold_server", "node/server", None),
-    ("stakehold_tools", "node/tools", None),
-    ("stakehold", "node", Some("node/tests/structure/released/node.rs")),
-    ("stakehold_sim", "sim", Some("sim/tests/simulator/public_paths.rs")),
-];
-
 /// The modules of all libraries and binaries, without their tests.
 static PRODUCTION: LazyLock<Vec<Module>> = LazyLock::new(|| {
-    let roots = CRATES.iter().flat_map(|(krate, _)| crate_roots(krate, &["src/bin"]));
-    roots.flat_map(|root| load(root, Tests::Skip)).collect()
+    let roots = CRATES.iter().flat_map(|(krate, _)| crate_roots(krate));
+    roots.flat_map(load).collect()
 });
 
-/// The root files of a package's library, its binary, and the targets that Cargo discovers in `directories`.
-fn crate_roots(krate: &str, directories: &[&str]) -> Vec<PathBuf> {
-    let package = workspace().join(krate);
-    let entries = directories.iter().flat_map(|directory| fs::read_dir(package.join(directory))).flatten();
-    let mut roots = vec![package.join("src/lib.rs"), package.join("src/main.rs")];
-    for path in entries.map(|entry| entry.unwrap().path()) {
-        roots.push(if path.is_dir() { path.join("main.rs") } else { path });
-    }
-    roots.retain(|root| root.exists() && root.extension().is_some_and(|extension| extension == "rs"));
+/// The root files of a package's library and its binary.
+fn crate_roots(krate: &str) -> Vec<PathBuf> {
+    let mut roots = Vec::from(["src/lib.rs", "src/main.rs"].map(|root| PathBuf::from(krate).join(root)));
+    roots.retain(|root| workspace().join(root).exists());
     assert!(!roots.is_empty(), "no sources in {krate}");
-    roots.iter().map(|root| root.strip_prefix(workspace()).unwrap().to_owned()).collect()
+    roots
 }
 
 #[track_caller]
@@ -201,42 +173,6 @@ fn the_rules_name_existing_modules() {
 }
 
 #[test]
-fn the_workspace_uses_no_compatibility_alias() {
-    let roots = crate_roots("node", &["src/bin", "tests", "examples"]);
-    let mut modules: Vec<Module> = roots.iter().flat_map(|root| load(root, Tests::Include)).collect();
-    modules.retain(|module| !module.file.starts_with("node/tests/structure/released"));
-    assert_none(check_aliases(&modules, &compat_aliases(&modules)));
-}
-
-#[test]
-fn the_actors_crate_names_the_domains_modules_by_their_folders() {
-    let compat = PRODUCTION.iter().find(|module| module.file.ends_with("domain/compat.rs")).unwrap();
-    let aliases: Vec<_> = compat.imports.iter().map(|import| format!("crate::domain::{}", import.name)).collect();
-    assert_none(PRODUCTION.iter().filter(|module| module.file.starts_with("actors/src")).flat_map(|module| {
-        let used = aliases.iter().filter(|alias| module.mentions(alias));
-        used.map(|alias| format!("{} uses the alias {alias}", module.file.display()))
-    }));
-}
-
-#[test]
-fn every_public_path_is_listed() {
-    let library = |(name, directory, _)| (name, load(format!("{directory}/src/lib.rs"), Tests::Skip));
-    let crates = Crates(LIBRARIES.map(library).into());
-    for (name, _, list) in LIBRARIES {
-        let Some(list) = list else { continue };
-        let modules = load(list, Tests::Skip);
-        let listed: BTreeSet<_> =
-            modules.iter().flat_map(|module| &module.imports).map(|import| &import.path).collect();
-        let public = crates.public_paths(name);
-        assert!(public.len() > listed.len() / 2, "only {} paths of {name} were found", public.len());
-        let new = public.iter().filter(|path| !listed.contains(path));
-        assert_none(
-            new.map(|path| format!("{path} is new: make it `pub(crate)`, or if clients need it, add it to {list}")),
-        );
-    }
-}
-
-#[test]
 fn dependencies_point_one_way() {
     for (krate, allowed) in CRATES {
         let manifest = fs::read_to_string(workspace().join(krate).join("Cargo.toml")).unwrap();
@@ -247,6 +183,7 @@ fn dependencies_point_one_way() {
 #[test]
 fn the_top_level_has_only_the_expected_entries() {
     let expected = [
+        "CHANGELOG.md",
         "Cargo.lock",
         "Cargo.toml",
         "LICENSE-APACHE",

@@ -69,33 +69,6 @@ impl Layers {
     }
 }
 
-/// The names that `node/src/compat.rs` adds to the crate root.
-pub fn compat_aliases(modules: &[Module]) -> BTreeSet<&str> {
-    let mut names = BTreeSet::new();
-    for module in modules.iter().filter(|module| module.file.ends_with("node/src/compat.rs")) {
-        match child_of("crate::compat", &module.path) {
-            Some(submodule) => names.extend([submodule]),
-            None => names.extend(module.imports.iter().map(|import| import.name.as_str())),
-        }
-    }
-    names
-}
-
-/// Finds uses of `aliases` from the root of the `stakehold` crate.
-pub fn check_aliases(modules: &[Module], aliases: &BTreeSet<&str>) -> Vec<String> {
-    let mut violations = BTreeSet::new();
-    for module in modules {
-        let is_inside = module.file.starts_with("node/src");
-        for path in &module.uses {
-            let name = child_of("stakehold", path).or(child_of("crate", path).filter(|_| is_inside));
-            if let Some(name) = name.filter(|name| aliases.contains(name)) {
-                violations.insert(format!("{} uses the alias `{name}` of compat.rs", module.file.display()));
-            }
-        }
-    }
-    violations.into_iter().collect()
-}
-
 /// Finds dependencies on workspace crates other than `allowed` in the text of a manifest.
 pub fn check_dependencies(krate: &str, manifest: &str, allowed: &[&str]) -> Vec<String> {
     let keys = manifest.lines().filter_map(|line| line.split(['.', ' ', '=']).next());

@@ -11,7 +11,7 @@ use std::{
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::{
-    Attribute, Expr, ExprLit, Item, Lit, Meta, Token, UseTree, Visibility,
+    Attribute, Expr, ExprLit, Item, Lit, Meta, Token, UseTree,
     ext::IdentExt as _,
     punctuated::Punctuated,
     visit::{self, Visit},
@@ -27,8 +27,6 @@ pub struct Module {
     /// Every path in the module, with `self`, `super` and imports resolved. A glob import ends in `::*`.
     pub uses: BTreeSet<String>,
     pub imports: Vec<Import>,
-    /// What the module declares or re-exports as `pub` without hiding it. An item that is no module has an empty path.
-    pub exports: Vec<Import>,
     /// All identifiers, and the keywords `async` and `await`.
     words: BTreeSet<String>,
 }
@@ -40,25 +38,18 @@ pub struct Import {
     pub name: String,
 }
 
-/// Whether to read code under `#[cfg(test)]` or `#[test]`.
-#[derive(Clone, Copy, PartialEq)]
-pub enum Tests {
-    Skip,
-    Include,
-}
-
 pub fn workspace() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
 }
 
-/// Reads the crate whose root is `file`, following its `mod` declarations.
-pub fn load(file: impl AsRef<Path>, tests: Tests) -> Vec<Module> {
-    parse(file.as_ref(), &read(file.as_ref()), tests)
+/// Reads the crate whose root is `file`, following its `mod` declarations. Test code is skipped.
+pub fn load(file: impl AsRef<Path>) -> Vec<Module> {
+    parse(file.as_ref(), &read(file.as_ref()))
 }
 
 /// Like [`load`], with the given text for the root.
-pub fn parse(file: &Path, text: &str, tests: Tests) -> Vec<Module> {
-    let mut collector = Collector::new(file.to_owned(), "crate".into(), file.with_file_name(""), tests);
+pub fn parse(file: &Path, text: &str) -> Vec<Module> {
+    let mut collector = Collector::new(file.to_owned(), "crate".into(), file.with_file_name(""));
     collector.visit_text(text);
     collector.finish()
 }
@@ -120,40 +111,19 @@ struct Collector {
     submodules: Vec<Module>,
     /// Paths as written.
     paths: BTreeSet<String>,
-    tests: Tests,
     /// Set from a test attribute to the end of the node that carries it. `syn` visits a node's attributes first.
     skipping: bool,
 }
 
 impl Collector {
-    fn new(file: PathBuf, path: String, directory: PathBuf, tests: Tests) -> Self {
+    fn new(file: PathBuf, path: String, directory: PathBuf) -> Self {
         let module = Module { file, path, ..Module::default() };
-        Self { module, directory, submodules: Vec::new(), paths: BTreeSet::new(), tests, skipping: false }
+        Self { module, directory, submodules: Vec::new(), paths: BTreeSet::new(), skipping: false }
     }
 
     fn visit_text(&mut self, text: &str) {
         let file = syn::parse_file(text).unwrap_or_else(|error| panic!("{}: {error}", self.module.file.display()));
-        file.attrs.iter().for_each(|attribute| self.visit_attribute(attribute));
-        self.visit_items(&file.items);
-    }
-
-    fn visit_items(&mut self, items: &[Item]) {
-        for item in items {
-            let known = self.module.imports.len();
-            self.visit_item(item);
-            let Some((attributes, Visibility::Public(_), name)) = declaration(item) else { continue };
-            if attributes.iter().any(|attribute| is_hidden(attribute) || is_test_only(&attribute.meta)) {
-                continue;
-            }
-            let Module { imports, exports, .. } = &mut self.module;
-            match name.map(|name| name.unraw().to_string()) {
-                Some(name) if matches!(item, Item::Mod(_)) => {
-                    exports.push(Import { path: format!("self::{name}"), name })
-                }
-                Some(name) => exports.push(Import { path: String::new(), name }),
-                None => exports.extend_from_slice(&imports[known..]),
-            }
-        }
+        self.visit_file(&file);
     }
 
     fn finish(mut self) -> Vec<Module> {
@@ -229,7 +199,7 @@ impl Visit<'_> for Collector {
     }
 
     fn visit_attribute(&mut self, attribute: &Attribute) {
-        self.skipping |= self.tests == Tests::Skip && is_test_only(&attribute.meta);
+        self.skipping |= is_test_only(&attribute.meta);
         visit::visit_attribute(self, attribute);
     }
 
@@ -240,9 +210,9 @@ impl Visit<'_> for Collector {
         }
         let (file, directory) = self.locate(item);
         let path = format!("{}::{}", self.module.path, item.ident.unraw());
-        let mut collector = Collector::new(file.clone(), path, directory, self.tests);
+        let mut collector = Collector::new(file.clone(), path, directory);
         match &item.content {
-            Some((_, items)) => collector.visit_items(items),
+            Some((_, items)) => items.iter().for_each(|item| collector.visit_item(item)),
             None => collector.visit_text(&read(&file)),
         }
         self.submodules.extend(collector.finish());
@@ -327,26 +297,6 @@ fn continues_path(tokens: &[TokenTree]) -> bool {
 
 fn is_punct(token: &TokenTree, character: char) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
-}
-
-/// An item's attributes, visibility and name. A `use` has no name.
-fn declaration(item: &Item) -> Option<(&[Attribute], &Visibility, Option<&syn::Ident>)> {
-    Some(match item {
-        Item::Const(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Enum(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Fn(item) => (&item.attrs, &item.vis, Some(&item.sig.ident)),
-        Item::Mod(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Static(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Struct(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Trait(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Type(item) => (&item.attrs, &item.vis, Some(&item.ident)),
-        Item::Use(item) => (&item.attrs, &item.vis, None),
-        _ => return None,
-    })
-}
-
-fn is_hidden(attribute: &Attribute) -> bool {
-    attribute.path().is_ident("doc") && attribute.parse_args::<syn::Ident>().is_ok_and(|word| word == "hidden")
 }
 
 /// Matches `test`, `cfg(test)` and `cfg(all(test, ...))`, and the feature `test-util` in place of `test`.

@@ -1,4 +1,4 @@
-//! The [`tools`] of `stakehold`. This package is not a released interface: use the re-exports in `stakehold`.
+//! The [`tools`] of `stakehold`. This package has no stable interface.
 #![expect(missing_debug_implementations, reason = "many types are public only for the other packages")]
 
 pub mod tools;

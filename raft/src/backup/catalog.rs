@@ -68,7 +68,6 @@ impl Catalog {
     }
 
     /// As [`open_sealed`](Self::open_sealed), for a restore: it passes over every lost object but `start`.
-    #[doc(hidden)]
     pub async fn salvage(store: Arc<dyn Store>, sealer: Sealer) -> Result<Self, BackupError> {
         Self::read(store, sealer, Some(Vec::new())).await
     }
@@ -174,13 +173,11 @@ impl Catalog {
     }
 
     /// The objects that [`salvage`](Self::salvage) has passed over.
-    #[doc(hidden)]
     pub fn losses(&self) -> &[BackupError] {
         self.losses.as_deref().unwrap_or_default()
     }
 
     /// The one among those because of which the last period may not be the end of what was shipped.
-    #[doc(hidden)]
     pub fn lost_end(&self) -> Option<&BackupError> {
         self.losses().get(self.lost_end?)
     }

@@ -64,7 +64,7 @@ fn encode_membership(membership: &Membership) -> Vec<u8> {
         configs: membership.get_joint_config().clone(),
         nodes: membership.nodes().map(|(id, _)| *id).collect(),
     };
-    postcard::to_stdvec(&wire).expect("plain data")
+    postcard::to_vec(&wire).expect("plain data")
 }
 
 fn decode_membership(bytes: &[u8]) -> Option<Membership> {
@@ -89,7 +89,7 @@ pub(crate) fn encode_meta(meta: &SnapshotMeta) -> Vec<u8> {
         membership_at: stored.log_id().as_ref().map(pair),
         membership: (!empty).then(|| encode_membership(stored.membership())),
     };
-    postcard::to_stdvec(&wire).expect("plain data")
+    postcard::to_vec(&wire).expect("plain data")
 }
 
 pub(crate) fn decode_meta(bytes: &[u8]) -> Option<SnapshotMeta> {

@@ -58,7 +58,7 @@ impl Machine for Counter {
     }
 
     fn snapshot(frozen: &Counter) -> Chunks<'_> {
-        Box::new(std::iter::once_with(|| postcard::to_stdvec(frozen).unwrap()))
+        Box::new(std::iter::once_with(|| postcard::to_vec(frozen).unwrap()))
     }
 
     fn restore(&self, bytes: &[u8]) -> Result<Self, String> {
@@ -66,7 +66,7 @@ impl Machine for Counter {
     }
 
     fn digest(&self) -> [u8; 32] {
-        blake3::hash(&postcard::to_stdvec(self).unwrap()).into()
+        blake3::hash(&postcard::to_vec(self).unwrap()).into()
     }
 }
 
@@ -123,7 +123,7 @@ fn a_gap_and_a_changed_message_are_refused() {
     assert_eq!(gap.first, 3);
     assert!(deliver(&mut b, gap).refused);
     let mut changed = a.outgoing(CellId(2), 0, 100).unwrap();
-    changed.messages[3] = postcard::to_stdvec(&99u64).unwrap().into();
+    changed.messages[3] = postcard::to_vec(&99u64).unwrap().into();
     assert!(deliver(&mut b, changed).refused);
     assert_eq!(b.machine().sum, 0);
 }

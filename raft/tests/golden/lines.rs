@@ -48,7 +48,7 @@ pub fn check(file: &str, text: &'static str, values: impl FnOnce(&mut Lines)) {
 impl Lines {
     /// Checks a postcard-encoded value.
     pub fn value<T: Serialize + DeserializeOwned + Debug>(&mut self, name: &str, value: &T) {
-        let written = postcard::to_stdvec(value).expect("plain data");
+        let written = postcard::to_vec(value).expect("plain data");
         self.read(name, &written, |line| match postcard::take_from_bytes::<T>(line) {
             // Compare the `Debug` output, because not every wire type implements `PartialEq`.
             Ok((read, [])) if format!("{read:?}") == format!("{value:?}") => Ok(()),

@@ -99,7 +99,7 @@ impl Machine for Tally {
     }
 
     fn snapshot(frozen: &Self) -> Chunks<'_> {
-        let whole = postcard::to_stdvec(frozen).unwrap();
+        let whole = postcard::to_vec(frozen).unwrap();
         let chunks: Vec<Vec<u8>> = whole.chunks(1_000).map(<[u8]>::to_vec).collect();
         Box::new(chunks.into_iter())
     }
@@ -110,6 +110,6 @@ impl Machine for Tally {
     }
 
     fn digest(&self) -> [u8; 32] {
-        blake3::hash(&postcard::to_stdvec(self).unwrap()).into()
+        blake3::hash(&postcard::to_vec(self).unwrap()).into()
     }
 }

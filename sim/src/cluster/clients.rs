@@ -461,7 +461,7 @@ impl Clients {
     fn hear(&mut self, now: u64, attempt: u64, answer: Result<Response, ApiError>, watch: &Watch) {
         let Some(Attempt { call: id, asked, at, node, led, .. }) = self.attempts.remove(&attempt) else { return };
         let call = self.calls.get_mut(&id).expect("it was planned");
-        let hash = xxh3_64(&postcard::to_stdvec(&answer).expect("nodes send it so"));
+        let hash = xxh3_64(&postcard::to_vec(&answer).expect("nodes send it so"));
         watch.note("answer", None, &[id, attempt, hash], || format!("client {}: {answer:?}", call.planned.client));
         self.history.answered(asked, now, &answer);
         if call.done {

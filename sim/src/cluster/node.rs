@@ -18,9 +18,9 @@ use futures::FutureExt;
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
+        archive::statement::Filing,
         cell::Cell,
         format::CATALOGUE,
-        statement::Filing,
         types::{AccountId, MarketId},
     },
     shell::{
@@ -461,7 +461,7 @@ impl Life {
         let (exchange, left, clock) = (kernel.exchange.clone(), self.left.clone(), self.clock.clone());
         let _inside = runtime.enter();
         let serves = runtime.spawn(async move {
-            let outcome = exchange.call_counted(Call { principal, request_id: attempt, good_until, request }).await;
+            let outcome = exchange.call(Call { principal, request_id: attempt, good_until, request }, "").await;
             let outcome = outcome.map(|(response, _)| response);
             lock(&left.answers).push(Answer { attempt, at: clock.now_us(), outcome });
         });

@@ -14,8 +14,10 @@ use stakehold_actors::{
     api::{Call, Principal, Request, Response, payments::PaymentRequest},
     domain::{
         cell::Cell,
-        ledger::Account,
-        payments::{Currency, Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Terms},
+        money::{
+            ledger::Account,
+            payments::{Currency, Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Terms},
+        },
         types::{AccountId, Minor, Reference},
     },
     shell::{
@@ -173,7 +175,7 @@ pub fn providers_account(cell: &Cell) -> i128 {
 /// One attempt through the front ends' entry. What a failure leaves open, the oracle finds in the cells.
 pub async fn ask(exchange: &Arc<Exchange>, principal: Principal, request: Request) -> Option<Response> {
     let call = Call { principal, request_id: 0, good_until: exchange.usual_deadline(), request };
-    exchange.call_counted(call).await.ok().map(|(response, _)| response)
+    exchange.call(call, "").await.ok().map(|(response, _)| response)
 }
 
 pub async fn begin(exchange: &Arc<Exchange>, account: AccountId, (flow, amount): (Flow, Minor), number: u64) {

@@ -6,13 +6,15 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    admin::{
-        ActOutcome, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, ApprovalId, Attributed, Decision, HOME,
-        Policy, Role, Roles, StaffId,
-    },
     command::{Command, Verdict},
     format,
-    login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    oversight::{
+        admin::{
+            ActOutcome, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, ApprovalId, Attributed, Decision,
+            HOME, Policy, Role, Roles, StaffId,
+        },
+        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    },
     types::{AccountId, Minor, Reference, Refusal},
 };
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp, replica::Item};

@@ -2,13 +2,14 @@
 //! trims. Only some episodes have them, because refusals and moved starts leave fewer bets for the other rules.
 
 use stakehold_actors::domain::{
-    batch::Batch,
-    catalogue::{Catalogue, MarketFlags, MarketUpdate},
     command::{Command, Instruction},
-    events::Event,
     format,
-    ledger_log::SaltSecret,
-    order_details::OrderRefs,
+    listing::{
+        catalogue::{Catalogue, MarketFlags, MarketUpdate},
+        events::Event,
+    },
+    ordering::{batch::Batch, order_details::OrderRefs},
+    oversight::ledger_log::SaltSecret,
     types::Reference,
 };
 use stakehold_raft::CellId;

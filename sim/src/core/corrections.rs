@@ -2,8 +2,8 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    corrections::{Bets, Correction, Fix},
     format,
+    oversight::corrections::{Bets, Correction, Fix},
     types::{AccountId, Minor},
 };
 

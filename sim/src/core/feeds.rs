@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, HOME, StaffId},
     command::{Command, Verdict},
     format,
     matches::{MatchAction, MatchCall},
+    oversight::admin::{Actor, AdminCommand, HOME, StaffId},
     types::{EventId, MarketDefinition, MarketStatus, Reference},
 };
 use stakehold_raft::{Cells, machine::Stamp};

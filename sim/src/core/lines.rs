@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     format,
-    lines::{Handicap, LineKind, Score},
+    trading::lines::{Handicap, LineKind, Score},
     types::{MarketDefinition, MarketResult, RunnerDefinition},
 };
 

@@ -5,7 +5,9 @@
 use stakehold_actors::domain::{
     command::{Command, Verdict},
     format,
-    login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, Network, PasswordHash, UserName},
+    oversight::login::{
+        Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, Network, PasswordHash, UserName,
+    },
     types::AccountId,
 };
 use stakehold_raft::{CellId, Cells, machine::Stamp};

@@ -2,9 +2,9 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    events::Event,
-    lines::{Handicap, Score},
+    listing::events::Event,
     matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, RuledMarket, Scoreboard},
+    trading::lines::{Handicap, Score},
     types::{EventId, MarketStatus, Minor, Reference},
 };
 use stakehold_raft::ids::kind;

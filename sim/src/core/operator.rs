@@ -5,7 +5,7 @@ use stakehold_actors::{
     domain::{
         command::{Command, Verdict},
         format,
-        options::{MarketOptions, NonRunners},
+        listing::options::{MarketOptions, NonRunners},
         types::{MarketDefinition, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId, WinFraction},
     },
 };

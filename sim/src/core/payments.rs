@@ -6,14 +6,16 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    admin::{Actor, StaffId},
     command::{Command, Verdict},
     format::PAYMENT_SAFEGUARDS,
-    ledger::Account,
-    payments::{
-        Currency, Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView,
-        Provider, StaffStep, Step,
+    money::{
+        ledger::Account,
+        payments::{
+            Currency, Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView,
+            Provider, StaffStep, Step,
+        },
     },
+    oversight::admin::{Actor, StaffId},
     types::{AccountId, Minor, Reference},
 };
 use stakehold_common::{

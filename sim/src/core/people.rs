@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, HOME, Standing},
     command::{Command, Verdict},
     format,
-    login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, PasswordHash, UserName},
-    person::{Details, Gate, Gates, Identity, PersonAction, Registration},
-    protection::ProtectionChange,
+    oversight::{
+        admin::{Actor, AdminCommand, HOME, Standing},
+        login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, PasswordHash, UserName},
+        person::{Details, Gate, Gates, Identity, PersonAction, Registration},
+        protection::ProtectionChange,
+    },
     types::{AccountId, Minor, Reference},
 };
 use stakehold_raft::{Cells, machine::Stamp};

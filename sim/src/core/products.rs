@@ -4,16 +4,17 @@
 use stakehold_actors::{
     api::{MarketView, NewOrder},
     domain::{
-        batch::{Amendment, Amendments, Batch, BatchOrder},
-        cash_out::CashOut,
-        catalogue::MarketState,
         command::{Command, IndexedReplacement, Instruction, Replacement, Verdict},
         format,
-        ladder::Tick,
+        listing::{catalogue::MarketState, options::MarketOptions},
         market::Market,
-        options::MarketOptions,
-        order_details::OrderRefs,
-        starting_price::{OrderType, Reconciliation},
+        ordering::{
+            batch::{Amendment, Amendments, Batch, BatchOrder},
+            cash_out::CashOut,
+            order_details::OrderRefs,
+            starting_price::{OrderType, Reconciliation},
+        },
+        trading::ladder::Tick,
         types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Persistence, Side},
     },
 };

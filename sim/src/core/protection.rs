@@ -11,13 +11,15 @@ mod tickets;
 use std::collections::VecDeque;
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, Attributed, StaffId},
-    cases::{CaseId, Finding, Review, Rule, Subject},
     cell::views::Needed,
     command::{Admission, Command, CreditKind, Effect, Fund, Instruction, Message, Verdict},
     format,
-    payments::NewPayment,
-    protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    money::payments::NewPayment,
+    oversight::{
+        admin::{Actor, AdminCommand, Attributed, StaffId},
+        cases::{CaseId, Finding, Review, Rule, Subject},
+        protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    },
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Reference,
         Refusal, RunnerId, Side, WinFraction,

@@ -2,10 +2,10 @@
 //! and corrections than those.
 
 use stakehold_actors::domain::{
-    batch::BatchRefusal,
     command::{Command, Verdict},
     format,
-    options::{MarketOptions, NonRunners},
+    listing::options::{MarketOptions, NonRunners},
+    ordering::batch::BatchRefusal,
     sportsbook::{
         BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer, PricePolicy,
         PricedTicket, TicketRequest,

@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    batch::Batch,
-    cash_out::CashOutRecord,
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
     format::BOOK_SAFEGUARDS,
-    ledger::Account,
+    money::ledger::Account,
+    ordering::{batch::Batch, cash_out::CashOutRecord},
     records::Fill,
     sportsbook::{BookMessage, TicketId},
     types::{AccountId, MarketId, OrderId},

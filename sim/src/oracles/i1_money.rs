@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{AuditPart, Command, Effect, Message, Verdict},
-    payments::{Flow, PaymentQuery, PaymentStatus},
+    money::payments::{Flow, PaymentQuery, PaymentStatus},
     sportsbook::{TicketId, TicketStatus},
     types::{AccountId, MarketId},
 };

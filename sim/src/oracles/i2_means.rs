@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     command::{Action, Admission, Command, Effect, OrderKey, Verdict},
     format::WALLET_TELLS_ITS_MEANS,
-    funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
-    options::NonRunners,
+    listing::options::NonRunners,
+    ordering::funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
     types::{AccountId, MarketId, MarketStatus, Minor, OrderRequest, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{

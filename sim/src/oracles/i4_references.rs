@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    cash_out::HEDGES_MAX,
     command::{Command, Effect, Instruction, OrderKey, Verdict},
     format::FUNDED_UNTIL_IT_FITS,
+    ordering::cash_out::HEDGES_MAX,
     types::{AccountId, MarketId, OrderId, OrderView, Reference, Refusal},
 };
 use stakehold_raft::{

@@ -11,7 +11,7 @@ use stakehold_actors::{
     api::{MarketDelta, Trade},
     domain::{
         command::{Command, Effect, Verdict},
-        ledger::Account,
+        money::ledger::Account,
         records::{Fill, FillKind},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, RunnerId, Side},
     },

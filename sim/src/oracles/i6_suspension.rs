@@ -9,10 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Message, Verdict},
-    delay::LATENESS_MS_MAX,
     format,
-    ledger::{Account, Posting},
-    starting_price::Reconciliation,
+    money::ledger::{Account, Posting},
+    ordering::{delay::LATENESS_MS_MAX, starting_price::Reconciliation},
     types::{AccountId, MarketId, MarketStatus, Minor},
 };
 use stakehold_raft::{

@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::{AuditView, LedgerView},
     domain::{
         command::Effect,
-        ledger::{BLOCK, Checkpoint, Posting},
+        money::ledger::{BLOCK, Checkpoint, Posting},
     },
 };
 use stakehold_raft::{CellId, Cells};
@@ -29,7 +29,7 @@ struct Ledger {
 
 impl Ledger {
     fn post(&mut self, posting: &Posting) {
-        self.bytes = postcard::to_extend(posting, std::mem::take(&mut self.bytes)).expect("a posting is plain data");
+        self.bytes = stakehold_raft::plain::write(posting, std::mem::take(&mut self.bytes));
         self.ends.push(self.bytes.len());
         if self.ends.len().is_multiple_of(BLOCK as usize) {
             let hash = self.hash(self.ends.len());
@@ -116,7 +116,7 @@ impl Ledgers {
 #[cfg(test)]
 mod tests {
     use stakehold_actors::domain::{
-        ledger::{Account, Journal},
+        money::ledger::{Account, Journal},
         types::{AccountId, Minor},
     };
 

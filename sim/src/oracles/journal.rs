@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     cell::Cell,
     command::Command,
-    ledger::Account,
     market::Market,
+    money::ledger::Account,
     records::Record,
     sportsbook::{Ticket, TicketId, TicketStatus},
     types::{AccountId, Minor, OrderId, OrderView, RunnerId, Side},

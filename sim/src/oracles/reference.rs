@@ -36,7 +36,7 @@ use stakehold_actors::{
     domain::{
         cell::views::Needed,
         command::{Command, Effect, Funded, Instruction, Message, OrderKey},
-        corrections::CorrectionMessage,
+        oversight::corrections::CorrectionMessage,
         sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId},
     },
@@ -209,8 +209,8 @@ impl Exchange {
 }
 
 /// In their order. What either exchange names is compared, and mostly both name the same.
-fn each_once<T: Ord>(named: impl IntoIterator<Item = T>) -> SmallVec<[T; 8]> {
-    let mut named: SmallVec<[T; 8]> = named.into_iter().collect();
+fn each_once<T: Ord>(named: impl IntoIterator<Item = T>) -> SmallVec<T, 8> {
+    let mut named: SmallVec<T, 8> = named.into_iter().collect();
     named.sort_unstable();
     named.dedup();
     named

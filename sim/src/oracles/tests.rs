@@ -102,7 +102,7 @@ impl Case {
         alter: impl FnOnce(&mut Shown),
     ) -> Result<Shown, Violation> {
         let batch = Batch { stamp: self.stamp, origin: Origin::default(), acks, items };
-        let bytes = postcard::to_stdvec(&batch).expect("plain data");
+        let bytes = postcard::to_vec(&batch).expect("plain data");
         let Applied { outcomes, effects, .. } =
             self.books.apply(cell, postcard::from_bytes(&bytes).expect("as written"));
         let mut shown = Shown { acks: batch.acks, items: batch.items, outcomes, effects };

@@ -4,9 +4,11 @@
 use std::{fmt, rc::Rc};
 
 use stakehold_actors::domain::{
-    catalogue::{Catalogue, MarketFlags},
     command::{Command, Verdict},
-    options::{MarketOptions, NonRunners},
+    listing::{
+        catalogue::{Catalogue, MarketFlags},
+        options::{MarketOptions, NonRunners},
+    },
     sportsbook::{
         BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, OddsSource, OddsView, Offer, PRICES, standard_terms,
     },

@@ -3,14 +3,16 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
-    batch::{Batch, BatchOrder, NewOrder},
-    cash_out::{CashOut, WHOLE_BP},
     cell::views::Needed,
     command::{Command, Fund, Instruction, Verdict},
-    corrections::{Bets, Correction, Fix},
-    order_details::OrderRefs,
+    ordering::{
+        batch::{Batch, BatchOrder, NewOrder},
+        cash_out::{CashOut, WHOLE_BP},
+        order_details::OrderRefs,
+        starting_price::SpTerms,
+    },
+    oversight::corrections::{Bets, Correction, Fix},
     sportsbook::{BookCommand, LegRequest, PricePolicy, PricedLeg, PricedTicket, TicketId, TicketRequest},
-    starting_price::SpTerms,
     types::{AccountId, MarketId, Minor, Persistence},
 };
 

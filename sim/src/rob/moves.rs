@@ -3,7 +3,7 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
-    ladder::{TICKS, Tick},
+    trading::ladder::{TICKS, Tick},
     types::{AccountId, MarketId, Minor, RunnerId, Side},
 };
 

@@ -5,4 +5,3 @@ mod alone;
 mod cli;
 mod core;
 mod corpus;
-mod public_paths;

@@ -98,10 +98,12 @@ impl Cell {
         }
         let withdrawal = new_payment(&command).filter(|call| call.flow == Flow::Withdrawal).map(|call| call.id);
         let payment = payment_of(&command).filter(|_| self.admin.policy.four_eyes);
+        let is_unpaid = matches!((actor, &command), (Actor::Account(_), Command::Withdraw { .. }));
         let verdict = match command {
             Command::Admin(command) => self.administer(ctx, *command).map(|()| Verdict::Done)?,
             command => self.dispatch(command, ctx)?,
         };
+        self.has_unpaid_withdrawals |= is_unpaid && self.format >= format::UNPAID_WITHDRAWALS;
         if let Some((account, direction, amount)) = payment {
             self.admin.restrictions(account).count_payment(ctx.stamp, direction, amount);
         }

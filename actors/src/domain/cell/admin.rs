@@ -147,6 +147,7 @@ impl Cell {
             AdminQuery::Preview(correction) => AdminOutcome::Preview(self.preview_correction(correction)),
             AdminQuery::Corrections(ids) => AdminOutcome::Corrections(self.corrections(ids)),
             AdminQuery::Debts => AdminOutcome::Debts(self.debts()),
+            AdminQuery::UnpaidWithdrawals => AdminOutcome::UnpaidWithdrawals(self.has_unpaid_withdrawals()),
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

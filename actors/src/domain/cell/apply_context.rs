@@ -312,8 +312,8 @@ impl Cell {
                 at: ctx.stamp,
                 status: market.status(),
                 in_play: market.in_play(),
-                levels: Few::from_slice(&changes.levels),
-                trades: Few::from_slice(&changes.trades),
+                levels: Few::from(&changes.levels[..]),
+                trades: Few::from(&changes.trades[..]),
             }));
         }
         self.record_trading(ctx.stamp, id, &changes);

@@ -13,7 +13,6 @@ use crate::domain::{
 };
 
 impl Cell {
-    #[doc(hidden)]
     pub fn browse(&self, query: &Browse) -> Browsed {
         let (mut wanted, mut names) = (String::new(), String::new());
         push_folded(&mut wanted, &query.text);

@@ -143,7 +143,6 @@ impl Cell {
 
     /// # Errors
     /// The refusal that the correction would get.
-    #[doc(hidden)]
     pub fn preview_correction(&self, correction: &Correction) -> Result<Preview, Refusal> {
         let impact = match self.check_correction(correction)? {
             Checked::Market(id, plan) => return Ok(self.market(id).ok_or(Refusal::UnknownMarket)?.preview(plan)),
@@ -165,7 +164,6 @@ impl Cell {
     }
 
     /// The number of corrections so far, and of the debts that hold gains.
-    #[doc(hidden)]
     pub fn correction_counts(&self) -> (u64, u64) {
         (self.admin.corrections.made.len() as u64, self.admin.corrections.debts.len() as u64)
     }

@@ -94,7 +94,6 @@ impl Cell {
     }
 
     /// The largest first.
-    #[doc(hidden)]
     pub fn debts(&self) -> Vec<Debt> {
         let mut debts = Vec::from_iter(self.admin.corrections.debts.values().copied());
         debts.sort_by_key(|debt| Reverse(debt.left));

@@ -104,7 +104,7 @@ impl Cell {
 
     pub(super) fn record_postings(&mut self, at: Stamp, postings: &[Posting]) {
         for chunk in postings.chunks(LINES_MAX) {
-            self.record(at, &Record::Post(Few::from_slice(chunk)));
+            self.record(at, &Record::Post(Few::from(chunk)));
         }
     }
 

@@ -172,7 +172,6 @@ impl Cell {
 
     /// # Errors
     /// If the event is unknown or has too many markets.
-    #[doc(hidden)]
     pub fn match_view(&self, now: Stamp, event: EventId) -> Result<MatchView, Refusal> {
         let (known, record) = (self.matches.get(&event), self.event(event).ok_or(Refusal::UnknownEvent)?);
         let board = known.map(|known| known.board).unwrap_or_default();

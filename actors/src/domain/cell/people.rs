@@ -158,7 +158,6 @@ impl Cell {
     }
 
     /// The accounts for [`PersonAction::Erase`].
-    #[doc(hidden)]
     pub fn erasable(&self, closed_before: Stamp) -> impl Iterator<Item = AccountId> {
         let closed = self.admin.people.closed.iter().map(|(account, _)| *account);
         closed.filter(move |account| self.is_erasable(*account, closed_before))
@@ -213,7 +212,6 @@ impl Cell {
         pending
     }
 
-    #[doc(hidden)]
     pub fn identities_pending(&self) -> u64 {
         self.admin.people.pending.count()
     }

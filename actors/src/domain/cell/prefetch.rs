@@ -55,8 +55,8 @@ impl Cell {
         if self.is_small() {
             return;
         }
-        let mut wallets: SmallVec<[AccountId; LOOK_AHEAD]> = SmallVec::new();
-        let mut bets: SmallVec<[Bet<'_>; LOOK_AHEAD]> = SmallVec::new();
+        let mut wallets: SmallVec<AccountId, LOOK_AHEAD> = SmallVec::new();
+        let mut bets: SmallVec<Bet<'_>, LOOK_AHEAD> = SmallVec::new();
         for next in coming {
             let (wallet, instruction) = match next {
                 Coming::Command(Command::Fund(fund)) => (Some(fund.instruction.account()), Some(&fund.instruction)),

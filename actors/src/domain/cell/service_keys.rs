@@ -115,7 +115,6 @@ impl Cell {
     }
 
     /// The feeds' heartbeats that are armed, and the number of expiries so far.
-    #[doc(hidden)]
     pub fn feed_counts(&self) -> (u64, u64) {
         (self.admin.heartbeats.due.len() as u64, self.admin.heartbeats.expiries)
     }

@@ -34,6 +34,7 @@
 //! payments                                             if bit 6
 //!   marks, unplayed deposits                           format 12
 //! buckets of matches                                   if bit 7
+//! whether there are unpaid withdrawals                 format 13
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -43,6 +44,7 @@
 use std::{iter, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
+use stakehold_raft::plain::ReadError;
 use stakehold_raft::{history::History, limit, machine::Chunks, plain};
 
 use super::{
@@ -130,6 +132,7 @@ impl Cell {
             .then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
         let tail = tail.chain(products.into_iter().flatten());
         let tail = tail.chain((format >= format::LOGINS).then(|| self.optional_chunks()).into_iter().flatten());
+        let tail = tail.chain(self.has_unpaid_withdrawals().map(|has_any| bytes(&has_any)));
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -283,6 +286,7 @@ impl Cell {
         let payments = payments.map_err(|e| format!("the snapshot's payments are unreadable: {e}"))?;
         let matches = if flags & HAS_MATCHES > 0 { Buckets::read(rest) } else { Ok(Buckets::default()) };
         let matches = matches.map_err(|e| format!("the snapshot's matches are unreadable: {e}"))?;
+        let has_unpaid_withdrawals = format >= format::UNPAID_WITHDRAWALS && take(rest, "unpaid withdrawals")?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -304,6 +308,7 @@ impl Cell {
             results,
             logins,
             payments,
+            has_unpaid_withdrawals,
             admin,
             protections,
             cases,
@@ -357,7 +362,7 @@ pub(super) fn too_new(format: u16, max_format: u16) -> String {
     )
 }
 
-fn verdicts_or_error(read: Result<References, postcard::Error>) -> Result<References, String> {
+fn verdicts_or_error(read: Result<References, ReadError>) -> Result<References, String> {
     read.map_err(|e| format!("the snapshot's answers are unreadable: {e}"))
 }
 

@@ -22,7 +22,6 @@ impl Cell {
     }
 
     /// Whether [`Command::Step`](crate::domain::command::Command::Step) would do anything.
-    #[doc(hidden)]
     pub fn has_steps(&self) -> bool {
         self.format >= BOUNDED_WORK && self.head.deadlines.steps().next().is_some()
     }

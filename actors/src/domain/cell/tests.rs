@@ -517,11 +517,11 @@ fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let restored = single_cell().restore(&bytes(&cell)).unwrap();
     assert_eq!((restored.format(), restored.digest()), (cell.format(), cell.digest()));
     let refused = old(&cell).unwrap_err();
-    assert!(refused.contains("has format 12") && refused.contains("up to 1: run the newer program"), "{refused}");
+    assert!(refused.contains("has format 13") && refused.contains("up to 1: run the newer program"), "{refused}");
 }
 
 #[test]
-#[should_panic(expected = "has format 13, and this node knows formats up to 12")]
+#[should_panic(expected = "has format 14, and this node knows formats up to 13")]
 fn a_format_that_is_not_known_halts_the_replica() {
     run(&mut single_cell(), Command::Raise { format: format::NEWEST + 1 });
 }

@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, mem, sync::Arc};
 
 use serde::{Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
 use smallvec::SmallVec;
+use stakehold_raft::plain::ReadError;
 use stakehold_raft::{limit, plain};
 
 use super::prefetch;
@@ -35,7 +36,7 @@ pub struct Buckets<K, V> {
 
 /// Non-empty runs in key order.
 #[derive(Clone, Debug)]
-struct Bucket<K, V>(SmallVec<[Arc<Run<K, V>>; 1]>);
+struct Bucket<K, V>(SmallVec<Arc<Run<K, V>>, 1>);
 
 /// Parallel arrays keep the searched keys contiguous, so that they can be [prefetched](prefetch) at once.
 #[derive(Clone, Debug)]
@@ -217,7 +218,7 @@ impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + 
     }
 
     /// Decodes the output of [`chunks`](Self::chunks) and advances `bytes` past it.
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let mut read = Self::default();
         for _ in 0..BUCKETS {
             let (entries, rest) = postcard::take_from_bytes::<Vec<(K, V)>>(bytes)?;
@@ -269,7 +270,7 @@ mod tests {
             assert!(map.after(Some(*key)).take(3).eq(plain.range(key + 1..).take(3)));
         }
         let bytes: Vec<u8> = map.chunks().flatten().collect();
-        assert!(bytes.starts_with(&postcard::to_stdvec(&plain).unwrap()));
+        assert!(bytes.starts_with(&postcard::to_vec(&plain).unwrap()));
         assert!(Buckets::<u64, u64>::read(&mut &bytes[..]).unwrap().iter().eq(&plain));
     }
 
@@ -282,7 +283,7 @@ mod tests {
                 map.insert(*key, 7_u8);
                 plain[u64::bucket(key) % BUCKETS].insert(*key, 7_u8);
             }
-            let written: Vec<Vec<u8>> = plain.iter().map(|bucket| postcard::to_stdvec(bucket).unwrap()).collect();
+            let written: Vec<Vec<u8>> = plain.iter().map(|bucket| postcard::to_vec(bucket).unwrap()).collect();
             assert!(map.chunks().eq(written.chunks(BUCKETS_PER_CHUNK).map(<[_]>::concat)), "{keys:?}");
         }
     }

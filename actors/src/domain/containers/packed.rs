@@ -150,8 +150,8 @@ mod tests {
             assert_eq!(packed.count(), plain.len());
             assert!(packed.iter().eq(plain.iter().cloned()));
             assert!(packed.all_but(7).eq(plain.iter().skip(7).cloned()));
-            let bytes = postcard::to_stdvec(&packed).unwrap();
-            assert_eq!(bytes, postcard::to_stdvec(&plain).unwrap());
+            let bytes = postcard::to_vec(&packed).unwrap();
+            assert_eq!(bytes, postcard::to_vec(&plain).unwrap());
             assert_eq!(postcard::from_bytes::<PackedList<Value>>(&bytes).unwrap(), packed);
         }
     }

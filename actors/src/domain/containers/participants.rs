@@ -86,8 +86,8 @@ mod tests {
                 participants.remove(account);
                 plain.remove(&account);
             }
-            let bytes = postcard::to_stdvec(&participants).unwrap();
-            assert_eq!(bytes, postcard::to_stdvec(&plain).unwrap());
+            let bytes = postcard::to_vec(&participants).unwrap();
+            assert_eq!(bytes, postcard::to_vec(&plain).unwrap());
             assert_eq!(postcard::from_bytes::<Participants>(&bytes).unwrap(), participants);
             assert_eq!(participants.clone().into_set(), plain);
             assert!(participants.buffer.len() < BUFFER_MAX);

@@ -123,7 +123,7 @@ impl Catalogue {
             validation::entries(&field, metadata.len(), METADATA_MAX)?;
             metadata.iter().flat_map(<[_; 2]>::from).try_for_each(|text| validation::name(&field, text))?;
         }
-        let fits = postcard::to_stdvec(self).is_ok_and(|bytes| bytes.len() <= CATALOGUE_BYTES_MAX);
+        let fits = postcard::to_vec(self).is_ok_and(|bytes| bytes.len() <= CATALOGUE_BYTES_MAX);
         validation::require(fits, "metadata", format_args!("and rules may take {CATALOGUE_BYTES_MAX} bytes in all"))
     }
 }

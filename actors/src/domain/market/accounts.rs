@@ -141,8 +141,8 @@ mod tests {
             assert_eq!(accounts.number(id), None);
             map.insert(id, accounts.enter(id));
             list.push(Account::new(id));
-            let bytes = postcard::to_stdvec(&accounts).unwrap();
-            assert_eq!(bytes, postcard::to_stdvec(&(&list, &map)).unwrap());
+            let bytes = postcard::to_vec(&accounts).unwrap();
+            assert_eq!(bytes, postcard::to_vec(&(&list, &map)).unwrap());
             let read: Accounts = postcard::from_bytes(&bytes).unwrap();
             assert_eq!(read, accounts);
             assert!(map.iter().all(|(id, number)| [&read, &accounts].map(|all| all.number(*id)) == [Some(*number); 2]));

@@ -29,7 +29,7 @@ use crate::domain::{
 /// For each order that cancelled resting orders of its own account, their ids.
 pub(crate) type SelfCancels = Vec<(OrderId, Vec<OrderId>)>;
 
-type CheckedOrders = SmallVec<[(OrderRequest, Checked); 1]>;
+type CheckedOrders = SmallVec<(OrderRequest, Checked), 1>;
 
 impl Market {
     /// As [`Market::exposure_with`], for a [valid](Batch::validate) batch.

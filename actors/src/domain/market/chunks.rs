@@ -155,8 +155,8 @@ mod tests {
                 assert_eq!(list.find_sorted(&key, |&n| n), expected, "{key} of {len}");
             }
             assert_eq!(list.iter().count(), len);
-            let bytes = postcard::to_stdvec(&list).unwrap();
-            assert_eq!(bytes, postcard::to_stdvec(&list.iter().collect::<Vec<_>>()).unwrap());
+            let bytes = postcard::to_vec(&list).unwrap();
+            assert_eq!(bytes, postcard::to_vec(&list.iter().collect::<Vec<_>>()).unwrap());
             assert_eq!(postcard::from_bytes::<Chunks<usize>>(&bytes).unwrap(), list);
         }
     }

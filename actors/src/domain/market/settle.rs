@@ -152,14 +152,6 @@ impl Market {
         self.settlement.progress.is_some()
     }
 
-    /// Discards the progress of a running settlement, so that accounts are paid twice. Only a simulator mutant calls
-    /// this; it remains because it is released API.
-    pub fn forget_whom_it_paid(&mut self) {
-        let Some(progress) = &mut self.settlement.progress else { return };
-        progress.next = 0;
-        self.accounts.iter_mut().for_each(|account| account.settled = Settled::default());
-    }
-
     /// Makes the latest settlement final and drops the fills, orders and accounts, on which no balance depends any
     /// more.
     ///

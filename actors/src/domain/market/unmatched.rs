@@ -83,8 +83,8 @@ mod tests {
                 }
                 prop_assert_eq!(orders.len(), naive.len());
                 prop_assert!(orders.since(order).eq(naive.range(order..).copied()));
-                let bytes = postcard::to_stdvec(&naive).unwrap();
-                prop_assert_eq!(&postcard::to_stdvec(&orders).unwrap(), &bytes);
+                let bytes = postcard::to_vec(&naive).unwrap();
+                prop_assert_eq!(&postcard::to_vec(&orders).unwrap(), &bytes);
                 prop_assert_eq!(&postcard::from_bytes::<Unmatched>(&bytes).unwrap(), &orders);
             }
         }

@@ -213,7 +213,7 @@ mod tests {
             assert_ne!(of(&others).hash, of(&numbers).hash, "{place} and the next are exchanged");
         }
         let mut bytes = vec![0; 32];
-        bytes.extend((1..=3).flat_map(|n| postcard::to_stdvec(&posting(n)).unwrap()));
+        bytes.extend((1..=3).flat_map(|n| postcard::to_vec(&posting(n)).unwrap()));
         assert_eq!(of(&[1, 2, 3]).hash, *blake3::hash(&bytes).as_bytes(), "as it is described");
     }
 

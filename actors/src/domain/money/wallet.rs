@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use stakehold_raft::machine::Stamp;
+use stakehold_raft::plain::ReadError;
 
 use crate::domain::{
     archive::statement::{Line, LineKind, Page, Statement, Tree},
@@ -53,7 +54,7 @@ pub struct Wallet {
     pub heartbeat: Option<Heartbeat>,
     /// The account's money in each market that it has entered, including money in transit either way. Sorted by market
     /// id.
-    markets: SmallVec<[(MarketId, Minor); 4]>,
+    markets: SmallVec<(MarketId, Minor), 4>,
     statement: Statement,
     /// The stakes of undecided tickets. The encoding is fixed, so the cell restores this from its tickets.
     #[serde(skip)]
@@ -347,7 +348,7 @@ impl Wallets {
     ///
     /// # Errors
     /// If the input is malformed.
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let wallets = Buckets::<AccountId, Wallet>::read(bytes)?;
         let available = wallets.iter().map(|(_, wallet)| i128::from(wallet.available.0)).sum();
         let owed = wallets.iter().map(|(_, wallet)| i128::from(wallet.owed.0)).sum();

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 /// An order whose firm delay ended longer ago than this expires. The cell was unavailable meanwhile, so the other side
 /// could not cancel and the operator could not suspend.
-#[doc(hidden)]
 pub const LATENESS_MS_MAX: u64 = 2_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,6 +12,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
+use stakehold_raft::plain::ReadError;
 
 use super::{
     login::{Digest, NameKey, PasswordHash, UserName},
@@ -216,7 +217,7 @@ impl People {
         known.chain(self.pending.chunks()).chain(self.closed.chunks()).chain(self.stopped.chunks())
     }
 
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let (accounts, namesakes) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
         let (pending, closed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
         Ok(Self { accounts, namesakes, pending, closed, stopped: Buckets::read(bytes)? })

@@ -134,7 +134,7 @@ pub struct MarketDelta {
 }
 
 /// A vector that holds up to three items inline, which is enough for most bets.
-pub type Few<T> = SmallVec<[T; 3]>;
+pub type Few<T> = SmallVec<T, 3>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LevelChange {

@@ -9,7 +9,7 @@ pub fn content<T: Serialize>(call: &T) -> u64 {
     let mut short = [0; 192];
     let hash = match postcard::to_slice(call, &mut short) {
         Ok(bytes) => xxh3_64(bytes),
-        Err(_) => xxh3_64(&postcard::to_stdvec(call).expect("calls are plain data")),
+        Err(_) => xxh3_64(&postcard::to_vec(call).expect("calls are plain data")),
     };
     hash.max(1)
 }

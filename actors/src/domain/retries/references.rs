@@ -13,6 +13,7 @@ mod sorter;
 use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
+use stakehold_raft::plain::ReadError;
 use stakehold_raft::{machine::Stamp, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -311,6 +312,14 @@ impl References {
         }
     }
 
+    /// The key, content and amount of each wallet call that succeeded.
+    pub(crate) fn receipts(&self) -> impl Iterator<Item = (Key, u64, Minor)> {
+        self.list.iter().filter_map(|(key, Record { content, verdict })| match verdict {
+            Stored::Wallet { amount, .. } => Some((key, content, amount)),
+            _ => None,
+        })
+    }
+
     pub fn count(&self) -> u64 {
         self.list.len() as u64 + self.refusals.count()
     }
@@ -327,7 +336,7 @@ impl References {
 
     /// Encodes the count, then the verdicts in insertion order.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        let count = postcard::to_stdvec(&(self.list.len() as u64)).expect("plain data");
+        let count = postcard::to_vec(&(self.list.len() as u64)).expect("plain data");
         iter::once(count).chain(self.list.pages())
     }
 
@@ -335,14 +344,14 @@ impl References {
     ///
     /// # Errors
     /// If the input is malformed.
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let (count, rest) = postcard::take_from_bytes::<u64>(bytes)?;
         *bytes = rest;
         let mut read = Self { list: List::read(bytes, count)?, ..Self::default() };
         for number in 0..read.list.len() as u32 {
             let key = read.list.key(number);
             if read.number(&key).is_some() {
-                return Err(postcard::Error::DeserializeBadEncoding);
+                return Err(serde::de::Error::custom("a key occurs twice"));
             }
             read.index.insert(key, number);
         }
@@ -362,7 +371,7 @@ impl References {
     ///
     /// # Errors
     /// If the input is malformed.
-    pub fn read_old(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read_old(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let mut read = Self::default();
         for (key, record) in Buckets::<Key, Record>::read(bytes)?.iter() {
             read.remember(*key, record.content, &record.verdict);

@@ -24,7 +24,6 @@ impl EachWay {
 }
 
 /// The number of places and the divisor for this many runners.
-#[doc(hidden)]
 pub fn standard_terms(runners: usize, is_handicap: bool) -> (usize, u8) {
     match runners {
         0..5 => (1, WIN_ONLY),

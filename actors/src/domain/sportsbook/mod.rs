@@ -38,7 +38,6 @@ pub use self::{
         TicketStatus,
     },
 };
-#[doc(hidden)]
 pub use self::{
     each_way::standard_terms,
     protocol::{LegQuestion, LegRisk, LegTerms, Race},

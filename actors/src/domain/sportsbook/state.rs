@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_raft::plain;
+use stakehold_raft::plain::ReadError;
 
 use super::{HouseTerms, HouseTotals, listing::Listing, tickets::Tickets};
 use crate::domain::{
@@ -60,7 +61,7 @@ impl Sportsbook {
         house.chain(maps).chain(additions.take(usize::from(format >= BOOK_SAFEGUARDS)))
     }
 
-    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, ReadError> {
         let house;
         (house, *bytes) = postcard::take_from_bytes(bytes)?;
         let mut tickets =
@@ -91,7 +92,7 @@ fn read_parts<K: Keyed, V: Clone, P: DeserializeOwned>(
     bytes: &mut &[u8],
     map: &mut Buckets<K, V>,
     part: impl Fn(&mut V) -> &mut P,
-) -> Result<(), postcard::Error> {
+) -> Result<(), ReadError> {
     for key in map.iter().map(|(key, _)| *key).collect::<Vec<_>>() {
         (*part(map.get_mut(&key).expect("it was listed")), *bytes) = postcard::take_from_bytes(bytes)?;
     }

@@ -30,7 +30,6 @@ impl TicketId {
         Self((u64::from(cell) + 1) << 40 | n)
     }
 
-    #[doc(hidden)]
     pub fn cell(self) -> Option<u16> {
         (self.0 >> 40).checked_sub(1)?.try_into().ok()
     }

@@ -83,7 +83,6 @@ impl FromStr for Handicap {
     }
 }
 
-#[doc(hidden)]
 impl RunnerId {
     /// The runner that stands for this selection at a handicap. At 0 that is the selection itself.
     ///
@@ -261,7 +260,6 @@ pub fn selection_name(runner: RunnerId, name: &str) -> &str {
     [format!(" {handicap:+}"), format!(" {handicap}")].iter().find_map(|end| name.strip_suffix(end)).unwrap_or(name)
 }
 
-#[doc(hidden)]
 impl MarketDefinition {
     pub fn has_lines(&self) -> bool {
         self.winners == 0

@@ -9,7 +9,6 @@ pub(super) mod auction;
 pub mod book;
 pub mod cross;
 pub mod ladder;
-#[doc(hidden)]
 pub mod lines;
 pub mod position;
 pub(super) mod reserve;

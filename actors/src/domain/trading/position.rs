@@ -84,7 +84,7 @@ impl Position {
 
 /// An account's positions, sparse and sorted by runner index.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Positions(SmallVec<[(u16, Position); 1]>);
+pub struct Positions(SmallVec<(u16, Position), 1>);
 
 impl Positions {
     pub(crate) fn prefetch(&self) {

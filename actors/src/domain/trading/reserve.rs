@@ -37,7 +37,7 @@ struct Level {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Levels {
     /// Lowest price first. None is empty.
-    levels: SmallVec<[Level; 1]>,
+    levels: SmallVec<Level, 1>,
     /// Liabilities, in hundredths, of lays whose price is not known yet, so that no back covers them.
     unpriced: i128,
     /// The most that the account loses if the runner wins, after any reductions. Cached from the other fields.

@@ -65,7 +65,7 @@ impl Auth {
     }
 
     pub async fn create_token(&self, principal: Principal, token_hash: [u8; 32]) -> Result<(), ApiError> {
-        let value = postcard::to_stdvec(&principal).expect("plain data");
+        let value = postcard::to_vec(&principal).expect("plain data");
         let command = MetaCommand::Put { space: TOKENS.into(), key: token_hash.to_vec(), value, expect: None };
         self.change_meta(command).await.map(|_| ())
     }

@@ -6,7 +6,6 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use smallvec::smallvec;
 use stakehold_raft::{machine::Stamp, reached};
 use tokio::sync::oneshot;
 
@@ -60,7 +59,7 @@ impl InFlightOrders {
     pub fn register(&mut self, order: &Arc<InFlightOrder>, reply: Accepted<OrderVerdict>) -> bool {
         let first = match self.0.entry(order.instruction.key()) {
             Entry::Vacant(entry) => {
-                entry.insert(Registration { order: order.clone(), replies: smallvec![reply] });
+                entry.insert(Registration { order: order.clone(), replies: [reply].into() });
                 return true;
             }
             Entry::Occupied(entry) => entry.into_mut(),

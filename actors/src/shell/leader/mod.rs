@@ -38,12 +38,13 @@ pub mod requests;
 mod resting;
 mod sequencer;
 mod sportsbook;
+mod staff_payouts;
 mod supervisor;
 mod verdicts;
 mod wallet;
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -64,7 +65,7 @@ use crate::{api::ApiError, domain::types::AccountId};
 const DISK_FULL_RETRY_MS: u64 = 1_000;
 
 /// A list that does not allocate for its first item.
-type MostlyOne<T> = SmallVec<[T; 1]>;
+type MostlyOne<T> = SmallVec<T, 1>;
 
 /// The [`CellLeader`]s of this node, and the router by which they reach other cells.
 pub struct Leaders {
@@ -75,6 +76,7 @@ pub struct Leaders {
     pacing: Pacing,
     resting: resting::RestingLimit,
     release_wait: Duration,
+    has_unpaid_withdrawals: OnceLock<bool>,
 }
 
 impl Leaders {
@@ -89,6 +91,7 @@ impl Leaders {
             pacing,
             resting: resting::RestingLimit::new(limits.resting_orders),
             release_wait: Duration::from_millis(limits.cancel_wait_ms),
+            has_unpaid_withdrawals: OnceLock::new(),
         }
     }
 

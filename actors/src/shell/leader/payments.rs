@@ -8,7 +8,7 @@ use super::{
     Leaders, admin,
     cell::CellLeader,
     direct::{Direct, Repeat},
-    formats, verdicts,
+    formats, staff_payouts, verdicts,
 };
 use crate::{
     api::{ApiError, Principal, Response, payments::PaymentRequest},
@@ -49,7 +49,7 @@ pub async fn serve(
     };
     let view = match request {
         PaymentRequest::Begin { account, flow, amount, reference } => {
-            commit(begin(leader, new_id(leaders, account), flow, amount, reference.clone()).await?).await?;
+            commit(begin(leaders, leader, new_id(leaders, account), flow, amount, reference.clone()).await?).await?;
             let read = || replica.read(|cell| cell.payment_by_reference(account, &reference));
             for _ in 0..CHECKOUT_POLLS {
                 if read().is_none_or(|view| (view.flow, view.status) != (Flow::Deposit, PaymentStatus::Requested)) {
@@ -80,6 +80,7 @@ pub async fn serve(
 }
 
 async fn begin(
+    leaders: &Leaders,
     leader: &CellLeader,
     id: PaymentId,
     flow: Flow,
@@ -93,8 +94,9 @@ async fn begin(
     let provider =
         limits.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
     let Some((provider, terms)) = provider.zip(limits.payments) else {
-        let terms = limits.staff_payouts.filter(|_| has_handling).ok_or(Refusal::NoProvider)?;
-        return Ok(for_staff(terms, id, amount, reference, handling));
+        let is_retry = leader.replica.read(|cell| cell.payment_by_reference(id.account, &reference).is_some());
+        let terms = if has_handling { staff_payouts::terms(leaders, leader, is_retry).await? } else { None };
+        return Ok(for_staff(terms.ok_or(Refusal::NoProvider)?, id, amount, reference, handling));
     };
     let call = NewPayment {
         id,
@@ -117,18 +119,10 @@ pub async fn own_withdrawal(
     reference: Reference,
 ) -> Result<Command, Failure> {
     let limits = &leader.limits;
-    if let Some(terms) = limits.staff_payouts {
-        if formats::current(&leader.replica, PAYMENT_SAFEGUARDS).await? >= PAYMENT_SAFEGUARDS {
-            let handling = Handling { is_instant: true, approve_unplayed: limits.approve_unplayed, by_staff: true };
-            return Ok(Command::Payment(Box::new(for_staff(
-                terms,
-                new_id(leaders, account),
-                amount,
-                reference,
-                handling,
-            ))));
-        }
-        tracing::warn!(cell = %leader.replica.id, "`payments.staff_payouts` needs a newer format: it is ignored");
+    let is_retry = leader.replica.read(|cell| cell.has_withdrawn(account, amount, &reference));
+    if let Some(terms) = staff_payouts::terms(leaders, leader, is_retry).await? {
+        let handling = Handling { is_instant: true, approve_unplayed: limits.approve_unplayed, by_staff: true };
+        return Ok(Command::Payment(Box::new(for_staff(terms, new_id(leaders, account), amount, reference, handling))));
     }
     if !limits.allows_unpaid_withdrawals() {
         return Err(ApiError::Forbidden.into());

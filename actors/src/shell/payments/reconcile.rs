@@ -139,7 +139,9 @@ impl Run<'_> {
                 Request::Payment(PaymentRequest::List(PaymentQuery { account: None, status, before, limit: ROWS_MAX }));
             let call =
                 Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
-            let Response::Payments(page) = exchange.call(call).await? else { return Err(ApiError::Unavailable.into()) };
+            let (Response::Payments(page), _) = exchange.call(call, "").await? else {
+                return Err(ApiError::Unavailable.into());
+            };
             for payment in page.items.iter().filter(|payment| payment.created >= since && !payment.is_by_staff()) {
                 self.compare_own(payment).await?;
             }

@@ -65,7 +65,6 @@ pub enum Act {
     EventVoid {
         event: EventId,
     },
-    #[doc(hidden)]
     BetCorrection(Box<Correction>),
 }
 

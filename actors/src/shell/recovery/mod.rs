@@ -78,7 +78,6 @@ pub fn prepare(
 }
 
 /// Makes a [prepared](prepare) exchange wait for a reconciliation even if its cells show no payment through a provider.
-#[doc(hidden)]
 pub fn expect_provider(cut: &mut Cut<ExchangeMachine>) {
     cut.change(0, |id, stamp, machine, _| {
         if let Some(gap) = (id == CellId::META).then(|| Gap::of(machine.meta())).flatten() {

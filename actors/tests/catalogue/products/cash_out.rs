@@ -2,10 +2,10 @@
 
 use rand::{prelude::*, rngs::StdRng};
 use stakehold_actors::domain::{
-    cash_out::{CANCELS_MAX, CashOut, CashOutRecord, CashedOut, FILLS_MAX, HEDGES_MAX, Quote, WHOLE_BP},
-    ladder::Tick,
-    protection::{LimitKey, LimitKind, Period, ProtectionChange},
-    references::Key,
+    ordering::cash_out::{CANCELS_MAX, CashOut, CashOutRecord, CashedOut, FILLS_MAX, HEDGES_MAX, Quote, WHOLE_BP},
+    oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    retries::references::Key,
+    trading::ladder::Tick,
     types::OrderRequest,
 };
 

@@ -3,8 +3,10 @@
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        cash_out::WHOLE_BP, catalogue::MarketUpdate, command::Replacement, delay::DelayRules,
-        protection::ProtectionChange,
+        command::Replacement,
+        listing::catalogue::MarketUpdate,
+        ordering::{cash_out::WHOLE_BP, delay::DelayRules},
+        oversight::protection::ProtectionChange,
     },
 };
 

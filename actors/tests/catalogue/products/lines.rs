@@ -1,8 +1,8 @@
 //! Handicaps and goal lines: the worked examples of `docs/football.md`.
 
 use stakehold_actors::domain::{
-    lines::{LineKind, Score},
-    order_details::BetOutcome,
+    ordering::order_details::BetOutcome,
+    trading::lines::{LineKind, Score},
     types::RunnerDefinition,
 };
 

@@ -1,7 +1,7 @@
 //! One score settles a match, and one call acts on all its markets.
 
 use stakehold_actors::domain::{
-    events::Event,
+    listing::events::Event,
     matches::{Fixture, MatchAction, MatchCall, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
     sportsbook::{BookCommand, FeedOdds, OddsSource, Offer},
     types::MarketStatus::{self, Closed, Open, Suspended},

@@ -11,16 +11,20 @@ mod random;
 mod starting_price;
 
 use stakehold_actors::domain::{
-    batch::{Amendment, Amendments, Batch, BatchOrder, BatchOutcome, NewOrder},
-    catalogue::{Catalogue, MarketFlags},
     cell::views::Needed,
     command::{Command, Effect, Fund, Instruction, Verdict},
     format,
+    listing::{
+        catalogue::{Catalogue, MarketFlags},
+        options::{MarketOptions, NonRunners},
+    },
     market::Market,
-    market_data::TradesQuery,
-    options::{MarketOptions, NonRunners},
+    ordering::{
+        batch::{Amendment, Amendments, Batch, BatchOrder, BatchOutcome, NewOrder},
+        starting_price::SpTerms,
+    },
+    reads::market_data::TradesQuery,
     records::{FillKind, Record},
-    starting_price::SpTerms,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence, Refusal,
         RunnerId,

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use stakehold_actors::domain::{ladder::Tick, settlement::reduced_price, starting_price::OrderType};
+use stakehold_actors::domain::{
+    ordering::starting_price::OrderType,
+    trading::{ladder::Tick, settlement::reduced_price},
+};
 
 use super::*;
 

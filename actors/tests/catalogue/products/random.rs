@@ -2,7 +2,7 @@
 //! number.
 
 use rand::{prelude::*, rngs::StdRng};
-use stakehold_actors::domain::{command::Replacement, ladder::Tick, starting_price::OrderType};
+use stakehold_actors::domain::{command::Replacement, ordering::starting_price::OrderType, trading::ladder::Tick};
 
 use super::{model::Model, *};
 

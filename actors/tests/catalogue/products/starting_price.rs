@@ -1,10 +1,12 @@
 //! The starting price: worked examples, reconciliation, and what may happen to a waiting order.
 
 use stakehold_actors::{
-    api::{ApiError, OrdersPage, Response, for_first_release},
+    api::OrdersPage,
     domain::{
-        order_details::LapseReason,
-        starting_price::{Reconciliation, WAITING_MAX, WAITING_PER_ACCOUNT_MAX},
+        ordering::{
+            order_details::LapseReason,
+            starting_price::{Reconciliation, WAITING_MAX, WAITING_PER_ACCOUNT_MAX},
+        },
         types::MarketStatus,
     },
 };
@@ -195,17 +197,6 @@ fn the_largest_orders_overflow_nothing() {
     table.reconcile();
     assert_eq!(table.market().starting_prices().runners[0].matched.0, 200 * most.0);
     table.rig.settle(table.id, shares(&[1, 2]));
-}
-
-#[test]
-fn a_program_of_the_first_release_gets_only_variants_that_it_knows() {
-    let order = Table::new().place(1, &[sp(1, Back, None, 700)]).unwrap().remove(0);
-    let known = OrderView { persistence: Persistence::Lapse, ..order.clone() };
-    assert_eq!(for_first_release(Ok(Response::Orders(vec![order]))), Ok(Response::Orders(vec![known])));
-    for (refusal, known) in [(Refusal::Reconciling, Refusal::WrongState), (Refusal::MarketFinal, Refusal::MarketFinal)]
-    {
-        assert_eq!(for_first_release(Err(ApiError::Refused(refusal))), Err(ApiError::Refused(known)));
-    }
 }
 
 /// The snapshot has a house position, an auction's result and a waiting order.

@@ -12,8 +12,8 @@ use super::{
     http::Subscription,
     rest,
     sse::{Message, Reader},
-    target::trim,
 };
+use crate::sys::text::trim;
 
 /// Three missed heartbeats mean that the node is down or frozen.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -264,7 +264,6 @@ fn url_safe<'a>(what: &str, value: &'a str) -> Result<&'a str, ClientError> {
 }
 
 #[cfg(any(test, feature = "test-util"))]
-#[doc(hidden)]
 pub mod scripted;
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
-        decimals::Decimals,
+        money::decimals::Decimals,
         types::{AccountId, MarketId},
     },
 };
@@ -36,10 +36,13 @@ use super::{
     failover::{Failover, Repeat},
     rest,
     sse::Reader,
-    target::{checked_token, trim},
+    target::checked_token,
     tls,
 };
-use crate::protocol::json::{Empty, accounts, acts::REASON, books, cluster, payments::ClusterCurrency};
+use crate::{
+    protocol::json::{Empty, accounts, acts::REASON, books, cluster, payments::ClusterCurrency},
+    sys::text::trim,
+};
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
@@ -110,7 +113,6 @@ impl HttpClient {
 
     /// A client whose requests, except subscriptions, go to the next target when one cannot be reached. After a lost
     /// answer they do so only for a read, or a write with a reference.
-    #[doc(hidden)]
     pub fn with_failover(targets: &[Target]) -> Result<Self, ClientError> {
         let nodes: Vec<Self> = targets.iter().map(Self::new).collect::<Result<_, _>>()?;
         let first = nodes.first().cloned().ok_or_else(|| ClientError::Setup("No node is named.".into()))?;
@@ -118,13 +120,11 @@ impl HttpClient {
     }
 
     /// The URL of the node that answered last.
-    #[doc(hidden)]
     pub fn url(&self) -> &str {
         &self.failover.as_ref().map_or(self, |failover| failover.current()).shared.url
     }
 
     /// One client for each distinct node that the targets name or list, in that order. Never empty.
-    #[doc(hidden)]
     pub fn for_each_node(targets: &[Target]) -> Result<Vec<Self>, ClientError> {
         let mut clients: Vec<Self> = Vec::new();
         for target in targets {
@@ -157,7 +157,6 @@ impl HttpClient {
 
     /// A client whose administrative calls are recorded with this reason.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_reason(&self, text: &str) -> Self {
         let escape =
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") };
@@ -167,7 +166,6 @@ impl HttpClient {
     }
 
     /// Sends JSON, or nothing for `None`, and reads the JSON of a successful response.
-    #[doc(hidden)]
     pub async fn json<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -178,13 +176,11 @@ impl HttpClient {
         rest::read(&self.exchange(method, path, body.into()).await?)
     }
 
-    #[doc(hidden)]
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.json(Method::GET, path, None::<Empty>).await
     }
 
     /// The decimals of the cluster's currency. A node without that route has two.
-    #[doc(hidden)]
     pub async fn decimals(&self) -> Result<Decimals, ClientError> {
         let (status, body) = self.dispatch(Method::GET, "/v1/currency", Bytes::new(), Repeat::Read).await?;
         match status.as_u16() {
@@ -195,7 +191,6 @@ impl HttpClient {
         }
     }
 
-    #[doc(hidden)]
     pub async fn delete(&self, path: &str) -> Result<Empty, ClientError> {
         self.json(Method::DELETE, path, None::<Empty>).await
     }
@@ -303,7 +298,6 @@ impl HttpClient {
     }
 
     /// Sends a raw request and returns the status and body, whatever the status.
-    #[doc(hidden)]
     pub async fn round_trip(
         &self,
         method: Method,
@@ -347,7 +341,6 @@ impl HttpClient {
     }
 
     /// Sends a GET and returns as soon as the headers arrive. The caller must bound the wait and the body's size.
-    #[doc(hidden)]
     pub async fn get_streaming(&self, path: &str) -> Result<hyper::Response<Incoming>, ClientError> {
         self.send(Method::GET, path, Bytes::new(), None).await.map(|(response, _)| response)
     }
@@ -372,7 +365,6 @@ impl HttpClient {
     }
 
     /// As [`Self::feed`], without decoding the events.
-    #[doc(hidden)]
     pub async fn raw_feed(&self, market: MarketId, last: Option<u64>) -> Result<Reader, ClientError> {
         match self.subscribe(&format!("/v1/markets/{market}/feed"), last, FEED_IDLE_TIMEOUT).await? {
             Subscription::Open { reader, .. } => Ok(*reader),

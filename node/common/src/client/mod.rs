@@ -19,11 +19,9 @@ mod failover;
 pub mod http;
 mod leader_client;
 mod leaders;
-#[doc(hidden)]
 pub mod members;
 pub mod quic;
 pub mod rest;
-#[doc(hidden)]
 pub mod sse;
 pub mod target;
 pub mod tls;
@@ -171,7 +169,6 @@ async fn connect_any<T, C: Future<Output = Result<T, ClientError>>>(
 }
 
 /// The error for a response whose type does not match the request.
-#[doc(hidden)]
 pub fn unexpected(response: &Response) -> ClientError {
     ClientError::Protocol(format!("The node gave an answer that does not fit the question: {response:?}."))
 }

@@ -26,8 +26,11 @@ use tokio::{
 };
 
 pub use self::resumable::{EventBatch, MarketItem, SubscriptionError};
-use super::{CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, target::trim, tls};
-use crate::protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
+use super::{CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, tls};
+use crate::{
+    protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer},
+    sys::text::trim,
+};
 
 /// Maximum number of in-flight requests; further ones wait. Equals the server's default limit.
 const IN_FLIGHT_MAX: usize = 1_024;

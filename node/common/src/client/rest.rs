@@ -12,9 +12,11 @@ use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
-        batch::{Amendments, Batch},
-        cash_out::CashOut,
-        protection::{LimitKey, ProtectionChange},
+        ordering::{
+            batch::{Amendments, Batch},
+            cash_out::CashOut,
+        },
+        oversight::protection::{LimitKey, ProtectionChange},
         types::{AccountId, MarketId, OrderId, Reference},
     },
 };

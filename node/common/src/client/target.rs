@@ -6,7 +6,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::types::AccountId;
 
 use super::ClientError;
-use crate::sys::files;
+use crate::sys::{
+    files,
+    text::{self, trim},
+};
 
 pub const URL_VARIABLE: &str = "STAKEHOLD_URL";
 pub const TOKEN_VARIABLE: &str = "STAKEHOLD_TOKEN";
@@ -83,7 +86,6 @@ pub struct Sources<'a> {
 
 impl<'a> Sources<'a> {
     /// The flags, and this process's environment.
-    #[doc(hidden)]
     pub fn of_process(target: Option<&'a str>, data: Option<&'a Path>) -> Self {
         Self {
             target,
@@ -117,7 +119,6 @@ impl Target {
 
     /// One target for each address in a list with commas. Without any address, one for each node in `info.json`, the
     /// default node first. Never empty.
-    #[doc(hidden)]
     pub fn all_from_sources(sources: &Sources<'_>) -> Result<Vec<Self>, ClientError> {
         // `--data` takes precedence over `STAKEHOLD_URL`.
         let Some(list) = sources.target.or(sources.url.as_deref().filter(|_| sources.data.is_none())) else {
@@ -166,7 +167,7 @@ impl Target {
     /// If the file is unreadable or malformed.
     pub fn from_info(path: &Path) -> Result<Self, ClientError> {
         let setup = |reason: String| ClientError::Setup(format!("{} cannot be used: {reason}.", path.display()));
-        let text = std::fs::read_to_string(path).map_err(|error| setup(error.to_string()))?;
+        let text = text::decode(&std::fs::read(path).map_err(|error| setup(error.to_string()))?);
         let info: Info = serde_json::from_str(&text).map_err(|error| setup(error.to_string()))?;
         let ca_pem = info.ca.map(|ca| pem(&ca, path.parent().unwrap_or(Path::new(".")))).transpose()?;
         let node = info.nodes.iter().find(|node| node.http == info.http);
@@ -217,15 +218,9 @@ impl Target {
 }
 
 /// The addresses in a list with commas. A list without any is returned whole, so that its error can quote it.
-#[doc(hidden)]
 pub fn split_urls(list: &str) -> Vec<&str> {
     let urls: Vec<&str> = list.split(',').map(trim).filter(|url| !url.is_empty()).collect();
     if urls.is_empty() { vec![list] } else { urls }
-}
-
-/// Removes what a value picks up when it is read from a file: surrounding white space and a byte order mark.
-pub(super) fn trim(value: &str) -> &str {
-    value.trim_start_matches('\u{feff}').trim()
 }
 
 /// The trimmed token, if it can be sent. The error names `source` and never quotes the token.
@@ -280,7 +275,8 @@ pub fn pem(text_or_file: &str, beside: &Path) -> Result<String, ClientError> {
         return Ok(text_or_file.to_owned());
     }
     let path = beside.join(text_or_file);
-    std::fs::read_to_string(&path)
+    std::fs::read(&path)
+        .map(|bytes| text::decode(&bytes))
         .map_err(|error| ClientError::Setup(format!("The CA file {} cannot be read: {error}.", path.display())))
 }
 

@@ -6,6 +6,7 @@ use ipnet::IpNet;
 use reqwest::Url;
 
 use super::ConfigError;
+use crate::sys::text;
 
 const PROXIES_MAX: usize = 256;
 
@@ -27,13 +28,12 @@ impl Default for Access {
             connections_per_address: 0,
             login_threads: 1,
             passkey_origin: None,
-            refuse_common_passwords: false,
+            refuse_common_passwords: true,
         }
     }
 }
 
 /// A network in CIDR notation, or a single address.
-#[doc(hidden)]
 pub fn network(text: &str) -> Option<IpNet> {
     let text = text.trim();
     let single = || text.parse::<IpAddr>().ok().map(|address| address.to_canonical().into());
@@ -45,7 +45,7 @@ fn wrong(key: &str, value: &str, expected: &str) -> ConfigError {
 }
 
 pub(super) fn trusted_proxies(list: &str) -> Result<Vec<IpNet>, ConfigError> {
-    let entries = list.split(|c: char| c == ',' || c == '\u{feff}' || c.is_whitespace()).filter(|e| !e.is_empty());
+    let entries = text::trim(list).split(|c: char| c == ',' || c.is_whitespace()).filter(|e| !e.is_empty());
     let parse = |(at, entry)| match network(entry) {
         _ if at >= PROXIES_MAX => Err(wrong("trusted_proxies", entry, "a list of at most 256 networks")),
         Some(network) => Ok(network),

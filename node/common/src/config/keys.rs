@@ -37,7 +37,7 @@ pub struct Key {
     /// `table.name`, as in the file.
     pub path: &'static str,
     pub kind: Kind,
-    /// The default, in environment variable syntax. `None` if the setting is required.
+    /// The default, in environment variable syntax. `None` if there is no fixed one.
     pub default: Option<&'static str>,
     pub meaning: &'static str,
 }
@@ -112,7 +112,7 @@ pub const KEYS: &[Key] = &[
         "The origin at which people sign in with passkeys, such as https://exchange.example.org; localhost if empty",
     ),
     key("login_threads", Kind::Integer { min: 1, max: 32 }, "1", "Threads that check passwords and passkeys"),
-    key("refuse_common_passwords", Kind::Boolean, "false", "Refuse a new password that is very common"),
+    key("refuse_common_passwords", Kind::Boolean, "true", "Refuse a new password that is very common"),
     key(
         "limits.connections_per_address",
         Kind::Integer { min: 0, max: 1_000_000_000 },
@@ -136,13 +136,13 @@ pub const KEYS: &[Key] = &[
     key(
         "limits.account_work_ms",
         Kind::Integer { min: 0, max: 1_000 },
-        "0",
+        "50",
         "Milliseconds of processor time per second for the dear requests of one account or address; 0 is no limit",
     ),
     key(
         "limits.resting_orders",
         Kind::Integer { min: 0, max: 1_000_000_000 },
-        "0",
+        "10000",
         "Resting orders in one market (twice as many in one cell) from which an account can place no more; 0 is no limit",
     ),
     count("limits.account_feeds", "4096", "Maximum open feeds per account; more get 429"),
@@ -217,7 +217,7 @@ pub const KEYS: &[Key] = &[
     key(
         "format",
         Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
-        "12",
+        "13",
         "Highest cell format that this node announces. Cells upgrade once all nodes announce a format, and older \
          versions can then no longer read them. To allow a rollback, pin the old format during an upgrade and remove \
          the setting afterwards",
@@ -225,7 +225,7 @@ pub const KEYS: &[Key] = &[
     key(
         "default_non_runners",
         Kind::Word(&["COVERED", "UNCOVERED", "NONE"]),
-        "UNCOVERED",
+        "COVERED",
         "Non-runner policy of new markets that specify none; keep it equal on all nodes. COVERED reserves margin for \
          non-runners. With UNCOVERED, two accounts that expect a non-runner can take any amount from the operator. \
          NONE allows no removal",
@@ -233,7 +233,7 @@ pub const KEYS: &[Key] = &[
     key(
         "default_firm_delay",
         Kind::Boolean,
-        "false",
+        "true",
         "Whether new markets have a firm bet delay; keep it equal on all nodes. Without one, a customer can undo an \
          in-play bet during its delay, and so keep only the bets that have turned out well",
     ),
@@ -331,16 +331,17 @@ pub const KEYS: &[Key] = &[
         "false",
         "Let customers keep the instant withdrawal, which no provider pays, when a provider is configured",
     ),
-    key(
-        "payments.staff_payouts",
-        Kind::Boolean,
-        "false",
-        "List the customers' withdrawals that no provider pays among the payments, for staff to pay",
-    ),
+    Key {
+        path: "payments.staff_payouts",
+        kind: Kind::Boolean,
+        default: None,
+        meaning: "List the customers' withdrawals that no provider pays among the payments, for staff to pay. On unless \
+                  withdrawals were paid outside the exchange before; they are then refused until this is set",
+    },
     key(
         "payments.approve_unplayed",
         Kind::Boolean,
-        "false",
+        "true",
         "Require approval for a withdrawal of money that came through a provider and was never bet",
     ),
     key(

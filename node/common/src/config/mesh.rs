@@ -15,7 +15,6 @@ pub struct Limits {
 }
 
 impl Limits {
-    #[doc(hidden)]
     pub fn queue_bytes(&self, class: Class) -> usize {
         match class {
             Class::Raft => self.raft_queue_bytes,

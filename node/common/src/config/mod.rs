@@ -13,7 +13,6 @@ pub mod mesh;
 pub mod origins;
 pub mod otlp;
 pub mod payments;
-#[doc(hidden)]
 pub mod site;
 
 use std::{
@@ -24,7 +23,7 @@ use std::{
 };
 
 use serde::Deserialize;
-use stakehold_actors::domain::options::NonRunners;
+use stakehold_actors::domain::listing::options::NonRunners;
 use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
@@ -33,7 +32,7 @@ use self::{
     keys::{KEYS, Key, Kind, PEERS, nearest, variable},
     origins::Origins,
 };
-use crate::sys::files;
+use crate::sys::{files, text};
 
 /// Bytes that a mesh frame needs beyond the largest request body, for the requests or log entries batched with it.
 const FRAME_HEADROOM_BYTES: usize = 3 << 20;
@@ -113,7 +112,6 @@ pub struct Config {
     pub forecast: forecast::Forecast,
     pub otlp: otlp::Otlp,
     pub payments: payments::Payments,
-    #[doc(hidden)]
     pub public: site::Public,
     pub ledger_log: ledger_log::LedgerLog,
     pub log: Log,
@@ -269,8 +267,8 @@ impl Config {
         let read = |error: String| ConfigError::Read { path: path.clone(), error };
         let text = files::read(file)
             .map_err(|e| read(e.to_string()))?
-            .ok_or_else(|| read("there is no such file".into()))
-            .and_then(|bytes| String::from_utf8(bytes).map_err(|_| read("it is not text".into())))?;
+            .map(|bytes| text::decode(&bytes))
+            .ok_or_else(|| read("there is no such file".into()))?;
         let base = file.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let (mut overrides, unknown) = from_environment(environment);
         overrides.extend_from_slice(flags);
@@ -414,7 +412,6 @@ fn address(key: &str, text: &str) -> Result<SocketAddr, ConfigError> {
 }
 
 /// The process's environment as text. Only the value of a setting has to be valid UTF-8.
-#[doc(hidden)]
 pub fn environment() -> Result<Vec<(String, String)>, String> {
     let mut variables = Vec::new();
     for (name, value) in std::env::vars_os() {
@@ -435,7 +432,6 @@ fn setting_of(name: &str) -> Option<String> {
 
 /// Splits `STAKEHOLD_*` variables into overrides and unrecognised names. The latter are not errors, because
 /// orchestrators inject such variables.
-#[doc(hidden)]
 pub fn from_environment(environment: impl Iterator<Item = (String, String)>) -> (Vec<Override>, Vec<String>) {
     let (mut overrides, mut unknown) = (Vec::new(), Vec::new());
     for (name, value) in environment {
@@ -613,7 +609,7 @@ pub fn annotated(decided: &BTreeMap<&str, String>) -> String {
         let write = |v: &str| if quote { Value::String(v.into()).to_string() } else { v.to_string() };
         match (decided.get(key.path), key.default) {
             (Some(value), _) => text.push_str(&format!("{name} = {}\n", write(value))),
-            (None, default) => text.push_str(&format!("# {name} = {}\n", write(default.unwrap_or_default()))),
+            (None, default) => text.push_str(&format!("# {name} = {}\n", write(default.unwrap_or("true")))),
         }
     }
     text.push_str("\n# Overrides of the peer addresses in the founding record.\n[peers]\n# n2 = \"10.0.0.2:9080\"\n");

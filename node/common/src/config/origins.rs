@@ -1,5 +1,6 @@
 //! The web origins that the `cors_origins` setting allows.
 
+use crate::sys::text;
 use std::{collections::BTreeSet, net::Ipv6Addr};
 
 const ANY: &str = "*";
@@ -14,7 +15,7 @@ impl Origins {
     /// # Errors
     /// The first invalid entry, and what it has to be.
     pub fn parse(list: &str) -> Result<Self, (&str, &'static str)> {
-        let entries = list.split(|c: char| c == ',' || c == '\u{feff}' || c.is_whitespace()).filter(|e| !e.is_empty());
+        let entries = text::trim(list).split(|c: char| c == ',' || c.is_whitespace()).filter(|e| !e.is_empty());
         entries.map(|entry| normalise(entry).map_err(|expected| (entry, expected))).collect::<Result<_, _>>().map(Self)
     }
 

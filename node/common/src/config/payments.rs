@@ -22,7 +22,8 @@ pub struct Payments {
     pub stripe_checkout: bool,
     pub approve_above: Minor,
     pub instant_withdrawals: bool,
-    pub staff_payouts: bool,
+    /// `None` if the configuration does not name it.
+    pub staff_payouts: Option<bool>,
     pub approve_unplayed: bool,
     /// For one request to a provider.
     pub timeout: Duration,
@@ -44,7 +45,7 @@ pub(super) struct RawPayments {
     generic_secrets_file: String,
     approve_above: Minor,
     instant_withdrawals: bool,
-    staff_payouts: bool,
+    staff_payouts: Option<bool>,
     approve_unplayed: bool,
     timeout_ms: u64,
 }

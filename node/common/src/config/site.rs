@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use reqwest::Url;
 use serde::Deserialize;
-use stakehold_actors::domain::person::Gate;
+use stakehold_actors::domain::oversight::person::Gate;
 
 use super::{
     ConfigError,

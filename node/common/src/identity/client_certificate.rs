@@ -16,7 +16,7 @@ pub fn generate(subject: &str) -> Result<Issued, rcgen::Error> {
 
 /// The first certificate in PEM text, or one in DER. The error completes a sentence about the input.
 pub fn parse(bytes: &[u8]) -> Result<CertificateDer<'static>, &'static str> {
-    let text = super::key_file::plain_text(bytes);
+    let text = crate::sys::text::decode(bytes);
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let der = CertificateDer::from_pem_slice(lines.join("\n").as_bytes()).unwrap_or_else(|_| bytes.to_vec().into());
     match webpki::EndEntityCert::try_from(&der) {

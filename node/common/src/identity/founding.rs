@@ -40,13 +40,11 @@ pub struct FoundingRecord {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub balanced: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub joined: Option<Joined>,
 }
 
 /// The part of the record that belongs to a node which is not a founder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Joined {
     pub node: NodeId,
     /// As of the join, in base64.
@@ -100,7 +98,6 @@ pub fn token_hash(token: &str) -> String {
 }
 
 /// [`FoundingRecord::groups`] in words.
-#[doc(hidden)]
 pub fn describe_groups(groups: Option<u16>) -> String {
     match groups {
         None => "one Raft group per cell".into(),
@@ -110,7 +107,6 @@ pub fn describe_groups(groups: Option<u16>) -> String {
 }
 
 impl FoundingRecord {
-    #[doc(hidden)]
     pub fn of_founders(base: Founding, groups: Option<u16>) -> Self {
         Self { base, groups, balanced: true, joined: None }
     }
@@ -149,7 +145,6 @@ impl FoundingRecord {
         Ok(founding)
     }
 
-    #[doc(hidden)]
     pub fn for_joiner(&self, node: NodeId, topology: &Topology) -> Self {
         Self { joined: Some(Joined { node, topology: topology.clone() }), ..self.clone() }
     }
@@ -160,7 +155,6 @@ impl FoundingRecord {
     }
 
     /// Identifies the cluster's logs. It includes the groups, because they decide how an entry is read.
-    #[doc(hidden)]
     pub fn fingerprint(&self) -> [u8; 32] {
         let mut bytes = self.cluster.bytes();
         bytes[16..18].copy_from_slice(&self.groups.unwrap_or(0).to_le_bytes());

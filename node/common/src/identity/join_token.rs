@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use crate::sys::text;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{
@@ -43,11 +44,10 @@ impl JoinTokenText {
         format!("{PREFIX}{}", BASE64_URL_SAFE_NO_PAD.encode(bytes))
     }
 
-    /// Finds the token in a file's contents: alone, in quotes or in JSON, wrapped over lines, in UTF-8 or UTF-16. The
-    /// error completes a sentence about the file.
+    /// Finds the token in a file's contents: alone, in quotes or in JSON, or wrapped over lines. The error
+    /// completes a sentence about the file.
     pub fn decode(file: &[u8]) -> Result<Self, &'static str> {
-        let is_kept = |byte: &&u8| **byte != 0 && !byte.is_ascii_whitespace();
-        let text: String = file.iter().filter(is_kept).map(|byte| char::from(*byte)).collect();
+        let text: String = text::decode(file).split_whitespace().collect();
         let (_, rest) = text.split_once(PREFIX).ok_or("holds no join token")?;
         let digits = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_').next().unwrap_or("");
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(digits).unwrap_or_default();

@@ -3,6 +3,7 @@
 //!
 //! No error quotes a line, because it may hold a key.
 
+use crate::sys::text;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use stakehold_raft::{
     seal::{Key, KeyId, Keyring},
@@ -42,13 +43,13 @@ impl KeyFile {
         Self { lines: vec![(HEADING.into(), None)] }
     }
 
-    /// Reads UTF-8 or UTF-16, with any line ends. The result may have no key.
+    /// The result may have no key.
     pub fn parse(bytes: &[u8]) -> Result<Self, KeyFileError> {
         if bytes.len() > BYTES_MAX {
             return Err(KeyFileError::TooLarge);
         }
         let mut file = Self { lines: Vec::new() };
-        let text = plain_text(bytes);
+        let text = text::decode(bytes);
         for (line, text) in (1..).zip(text.lines()) {
             let word = text.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']);
             let not_a_key = KeyFileError::NotAKey { line, characters: word.chars().count() };
@@ -102,20 +103,4 @@ pub fn generate_key(entropy: &dyn Entropy) -> Key {
 pub(super) fn parse_key(word: &str) -> Option<Key> {
     let hexadecimal = blake3::Hash::from_hex(word).ok().map(<[u8; 32]>::from);
     hexadecimal.or_else(|| BASE64_STANDARD.decode(word).ok()?.try_into().ok()).map(Key::new)
-}
-
-/// As [`decode`], without byte order marks and with `\n` for every kind of line end.
-#[doc(hidden)]
-pub fn plain_text(bytes: &[u8]) -> String {
-    decode(bytes).replace('\u{feff}', "").replace("\r\n", "\n").replace('\r', "\n")
-}
-
-/// UTF-16 is recognised by its byte order mark, or by the zero byte of its first character.
-pub fn decode(bytes: &[u8]) -> String {
-    let unit = match bytes {
-        [0xFF, 0xFE, ..] | [1..=0x7F, 0, ..] => u16::from_le_bytes,
-        [0xFE, 0xFF, ..] | [0, 1..=0x7F, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8_lossy(bytes).into_owned(),
-    };
-    String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
 }

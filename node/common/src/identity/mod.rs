@@ -20,14 +20,10 @@
 //! - [`key_file`], [`key_source`]: the keys for encryption at rest.
 //! - [`pki`]: the cluster's certificate authority and node certificates.
 
-#[doc(hidden)]
 pub mod client_certificate;
 pub mod founding;
-#[doc(hidden)]
 pub mod join_token;
-#[doc(hidden)]
 pub mod key_file;
-#[doc(hidden)]
 pub mod key_source;
 pub mod pki;
 
@@ -55,7 +51,6 @@ pub const FORMAT_SHARED: u32 = 2;
 pub const FORMAT_ENCRYPTED: u32 = 3;
 
 /// The oldest format that can express [`FoundingRecord::groups`].
-#[doc(hidden)]
 pub fn format_for(groups: Option<u16>) -> u32 {
     if groups.is_some() { FORMAT_SHARED } else { FORMAT }
 }
@@ -65,10 +60,8 @@ const PERMIT: &str = "permit.json";
 /// The lock file of [`RealDisk`].
 const LOCK: &str = "LOCK";
 /// Where replication keeps its files. Each may be a mount point, and so exist before the first start.
-#[doc(hidden)]
 pub const SUBDIRECTORIES: [&str; 3] = ["wal", "snapshots", "archive"];
 /// Holds the Merkle trees of the ledger log, which a node checks and can rebuild.
-#[doc(hidden)]
 pub const TREES: &str = "trees";
 
 /// A cluster's permanent id: 128 random bits, written as 32 hexadecimal digits.
@@ -113,7 +106,6 @@ impl ClusterId {
     }
 
     /// The inverse of [`bytes`](Self::bytes), which ignores the padding.
-    #[doc(hidden)]
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(u128::from_le_bytes(*bytes.first_chunk().expect("32 bytes")))
     }
@@ -325,20 +317,17 @@ impl DataDir {
         Ok(())
     }
 
-    #[doc(hidden)]
     pub fn is_encrypted(&self) -> bool {
         self.record.key.is_some()
     }
 
     /// Notes the current key for the next write of the identity. Returns whether it has changed.
-    #[doc(hidden)]
     pub fn note_key(&mut self, keys: &Keyring) -> bool {
         let current = keys.current().map(Key::id);
         std::mem::replace(&mut self.record.key, current) != current
     }
 
     /// Durably records the current key. Programs without encryption then refuse the directory.
-    #[doc(hidden)]
     pub fn record_key(&mut self, keys: &Keyring) -> Result<(), IdentityError> {
         if self.note_key(keys) { self.store() } else { Ok(()) }
     }
@@ -363,7 +352,6 @@ pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result
     grant_permit_with(data, cluster, node, None)
 }
 
-#[doc(hidden)]
 pub fn grant_permit_with(data: &Path, cluster: ClusterId, node: NodeId, groups: Option<u16>) -> io::Result<()> {
     files::make_dir(data)?;
     let record = Record { cluster, node, groups, founding: false, rejoining: false, key: None };
@@ -373,7 +361,6 @@ pub fn grant_permit_with(data: &Path, cluster: ClusterId, node: NodeId, groups: 
 
 /// Empties the directory of a stopped node that has received nothing, and grants it the permit. A crash leaves a
 /// directory that can only rejoin, as before.
-#[doc(hidden)]
 pub fn prepare_to_found(data: &Path, founding: &FoundingRecord, node: NodeId) -> io::Result<()> {
     for directory in SUBDIRECTORIES.map(|name| data.join(name)) {
         for name in files::list(&directory)?.unwrap_or_default() {
@@ -387,7 +374,6 @@ pub fn prepare_to_found(data: &Path, founding: &FoundingRecord, node: NodeId) ->
 }
 
 /// Whether a directory holds the identity, the permit or the replicated data of any node.
-#[doc(hidden)]
 pub fn holds_node_data(path: &Path) -> bool {
     // Assume that an inaccessible directory holds data.
     let exists = |name| path.join(name).try_exists().unwrap_or_else(|_| path.is_dir());
@@ -396,7 +382,6 @@ pub fn holds_node_data(path: &Path) -> bool {
 }
 
 /// Checks that `keys` has the key that the directory was last written with. Changes nothing.
-#[doc(hidden)]
 pub fn check_key(path: &Path, keys: &Keyring) -> Result<(), IdentityError> {
     // `inspect` reports an unreadable record.
     match read(&path.join(IDENTITY)).ok().flatten().and_then(|record| record.key) {
@@ -408,7 +393,6 @@ pub fn check_key(path: &Path, keys: &Keyring) -> Result<(), IdentityError> {
 }
 
 /// Determines the directory's standing without modifying it.
-#[doc(hidden)]
 pub fn inspect(path: &Path, cluster: ClusterId, node: NodeId, groups: Option<u16>) -> Result<Standing, IdentityError> {
     let shown = || path.display().to_string();
     let names = files::list(path).map_err(|error| IdentityError::Io { path: shown(), error })?.unwrap_or_default();

@@ -150,7 +150,6 @@ impl Authority {
     }
 
     /// As [`issue`](Self::issue), for a P-256 key that the node made itself. Returns the certificate in PEM.
-    #[doc(hidden)]
     pub fn certify(&self, node: NodeId, point: &[u8], hosts: &[String], now_ms: u64) -> Result<String, PkiError> {
         match point {
             [4, coordinates @ ..] if coordinates.len() == 64 => self.sign(node, &P256(point), hosts, now_ms),
@@ -327,14 +326,12 @@ impl Credentials {
 }
 
 /// The cluster that a CA's certificate names.
-#[doc(hidden)]
 pub fn cluster_of(ca: &CertificateDer<'_>) -> Option<ClusterId> {
     let (_, ca) = parse_x509_certificate(ca).ok()?;
     ca.subject().iter_common_name().next()?.as_str().ok()?.strip_suffix(" CA")?.parse().ok()
 }
 
 /// The node that a certificate identifies. It must already be verified against the cluster's CA.
-#[doc(hidden)]
 pub fn certified_node(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<NodeId> {
     let number = |name: &String| name.strip_prefix('n')?.split('.').next()?.parse().ok().map(NodeId);
     hosts(cert).iter().filter_map(number).find(|node| certifies(cert, *node, cluster))

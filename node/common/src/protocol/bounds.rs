@@ -4,8 +4,8 @@
 use stakehold_actors::{
     api::Request,
     domain::{
-        catalogue::MarketUpdate,
         cell::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
+        listing::catalogue::MarketUpdate,
         matches::MatchAction,
         types::{AccountId, MarketDefinition},
     },
@@ -121,7 +121,6 @@ fn count(orders: usize) -> Result<(), String> {
 }
 
 /// The cell enforces this bound too, but its refusal does not give the range.
-#[doc(hidden)]
 pub fn heartbeat(timeout_ms: u64) -> Result<(), String> {
     if timeout_ms == 0 || (MIN_HEARTBEAT_MS..=MAX_HEARTBEAT_MS).contains(&timeout_ms) {
         Ok(())

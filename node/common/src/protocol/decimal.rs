@@ -86,7 +86,6 @@ impl Micros {
 }
 
 /// The value of a JSON number, or of the same in quotes, if it is exactly an integer.
-#[doc(hidden)]
 pub fn whole(text: &str) -> Option<i128> {
     let bare = text.trim_matches('"').trim();
     if let Ok(number) = bare.parse() {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::BookView,
-    domain::{catalogue::MarketState, market_data::PublicTrade},
+    domain::{listing::catalogue::MarketState, reads::market_data::PublicTrade},
 };
 
 /// Trades that one image carries.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{ApiError, BookView, Details, MarketDelta, Principal, Request, Response},
     domain::{
-        catalogue::MarketState,
+        listing::catalogue::MarketState,
         types::{AccountId, MarketId},
     },
 };
@@ -158,8 +158,7 @@ impl FrameWriter {
         if self.0.is_empty() {
             self.0.extend_from_slice(&[0; 4]);
         }
-        // Serialising these types to memory cannot fail.
-        self.0 = postcard::to_extend(message, std::mem::take(&mut self.0)).expect("plain data");
+        self.0 = stakehold_raft::plain::write(message, std::mem::take(&mut self.0));
     }
 
     /// Appends a message unless the frame would exceed [`ANSWERS_MAX`]. Returns whether it did.

@@ -16,12 +16,9 @@
 
 pub mod book;
 pub mod bounds;
-#[doc(hidden)]
 pub mod cell_name;
-#[doc(hidden)]
 pub mod cursor;
 pub mod decimal;
-#[doc(hidden)]
 pub mod diagnosis;
 pub mod events;
 pub mod feed;
@@ -31,5 +28,4 @@ pub mod log;
 pub mod order_pages;
 pub mod payments;
 pub mod problem;
-#[doc(hidden)]
 pub mod rule_texts;

@@ -79,14 +79,12 @@ impl Orders {
     }
 
     /// As [`came`](Self::came), keeping the orders' facts.
-    #[doc(hidden)]
     pub fn came_detailed(&mut self, (answer, details): (Response, Details)) -> Result<(), Box<Response>> {
         self.details.orders.extend(details.orders);
         self.came(answer)
     }
 
     /// As [`all`](Self::all), with the orders' facts.
-    #[doc(hidden)]
     pub fn all_detailed(self) -> (Vec<OrderView>, Details) {
         (self.came, self.details)
     }

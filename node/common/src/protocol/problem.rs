@@ -6,10 +6,9 @@ use hyper::StatusCode;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::ApprovalId,
-        batch::BatchRefusal,
-        ladder::Tick,
-        starting_price::LIABILITY_MIN,
+        ordering::{batch::BatchRefusal, starting_price::LIABILITY_MIN},
+        oversight::admin::ApprovalId,
+        trading::ladder::Tick,
         types::{Reference, Refusal},
     },
 };
@@ -20,7 +19,6 @@ use super::{
 };
 
 /// The message of a 403 for a member of staff who has no second factor.
-#[doc(hidden)]
 pub const NEEDS_FACTOR: &str = "Your roles need a second factor; add one with `stakehold ctl factors add`.";
 
 /// An error response.
@@ -169,7 +167,6 @@ impl Problem {
     }
 
     /// A ticket's refusal, whose message counts the legs from 1.
-    #[doc(hidden)]
     pub fn of_ticket(BatchRefusal { refusal, index }: BatchRefusal) -> Self {
         let mut problem = Self::refused(refusal);
         if refusal == Refusal::Expired {
@@ -194,7 +191,6 @@ impl Problem {
     }
 
     /// Replaces the advice to retry with the same reference where there is no reference.
-    #[doc(hidden)]
     pub fn with_retry_advice(mut self, is_read: bool) -> Self {
         let message = match (&self.reference, &*self.code) {
             (None, "UNAVAILABLE") => "A cell that this needs has no leader; try again.",
@@ -220,7 +216,6 @@ impl Problem {
     }
 
     /// The body for a batch or ticket that was refused for the order or leg at `index`.
-    #[doc(hidden)]
     pub fn body_at(&self, index: Option<u16>, request_id: &str) -> ErrorBody {
         ErrorBody { error: ErrorDetail { index, ..self.body(request_id).error } }
     }

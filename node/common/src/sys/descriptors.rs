@@ -15,7 +15,6 @@ pub fn for_clients(wanted: usize) -> usize {
 }
 
 /// As [`for_clients`], with this many front-end threads.
-#[doc(hidden)]
 pub fn for_clients_on(threads: usize, wanted: usize) -> usize {
     let of_threads = PER_THREAD * threads as u64;
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);

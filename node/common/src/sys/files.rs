@@ -63,7 +63,6 @@ fn put(path: &Path, contents: &[u8], mode: u32, prepare: impl FnOnce(&File) -> i
 ///
 /// # Errors
 /// If the input fails.
-#[doc(hidden)]
 pub fn read_line(input: &mut impl io::BufRead, line: &mut Vec<u8>) -> io::Result<usize> {
     let before = line.len();
     loop {
@@ -145,7 +144,6 @@ pub fn list(path: &Path) -> io::Result<Option<Vec<String>>> {
 }
 
 /// Whether a directory is missing, empty, or the mount point of a fresh volume.
-#[doc(hidden)]
 pub fn is_unused(path: &Path) -> io::Result<bool> {
     Ok(list(path)?.unwrap_or_default().iter().all(|name| VOLUME_ENTRIES.contains(&name.as_str())))
 }

@@ -5,15 +5,15 @@
 //! - [`files`]: durable writes of keys, configuration and records.
 //! - [`ports`]: reserves loopback ports for local clusters and tests.
 //! - [`signals`]: shutdown signals.
+//! - [`text`]: the encodings and line ends of files that people save.
 //! - [`threads`]: front-end threads, and their calls to the working thread.
 //! - [`world`]: the real clock, entropy, runtime and process exit behind the seam.
 
 pub mod allocator;
 pub mod descriptors;
 pub mod files;
-#[doc(hidden)]
 pub mod ports;
 pub mod signals;
-#[doc(hidden)]
+pub mod text;
 pub mod threads;
 pub mod world;

@@ -89,7 +89,6 @@ impl Fate for NodeFate {
 const EVENT_INTERVAL: u32 = 200;
 
 /// Runs `work` on a single-threaded runtime. The actors rely on its order of tasks.
-#[doc(hidden)]
 pub fn on_runtime<T>(work: impl Future<Output = T>) -> T {
     runtime().expect("the system gives a runtime").block_on(work)
 }

@@ -9,17 +9,21 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
-        cash_out::CashOut,
-        catalogue::MarketUpdate,
-        filters::{EventFilter, MarketFilter, TimeRange},
-        market_data::{HistoryQuery, TradesQuery},
+        listing::{
+            catalogue::MarketUpdate,
+            filters::{EventFilter, MarketFilter, TimeRange},
+            options::MarketOptions,
+        },
         matches::{MatchAction, MatchCall},
-        options::MarketOptions,
-        payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
-        protection::{LimitKey, LimitKind, Period, ProtectionChange},
+        money::payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
+        ordering::{
+            batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
+            cash_out::CashOut,
+            starting_price::SpTerms,
+        },
+        oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
+        reads::market_data::{HistoryQuery, TradesQuery},
         sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketId, TicketRequest},
-        starting_price::SpTerms,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
             Reference, Refusal, RunnerId, Side, WinFraction,
@@ -217,7 +221,7 @@ fn batch_requests() -> Vec<Request> {
         Request::StartingPrices { market },
         Request::GetDelayRules { market },
         Request::GetMatch { event: EventId(1) },
-        Request::Browse(Box::new(stakehold_actors::domain::browse::Browse {
+        Request::Browse(Box::new(stakehold_actors::domain::listing::browse::Browse {
             sport: Some(1),
             competition: Some(2),
             event: Some(EventId(3)),

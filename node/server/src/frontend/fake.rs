@@ -18,7 +18,7 @@ use std::{
     },
 };
 
-use futures::{StreamExt as _, TryFutureExt as _, future::BoxFuture, stream};
+use futures::{StreamExt as _, future::BoxFuture, stream};
 use stakehold_actors::{
     api::{
         AccountSummary, AccountView, ApiError, AuditView, BookView, Call, CancelReport, CellView, ClusterStatus,
@@ -26,9 +26,11 @@ use stakehold_actors::{
         ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt, stats::ClusterStats,
     },
     domain::{
-        admin::{AdminOutcome, AdminRequest},
         cell::Cell,
-        login::{LoginOutcome, LoginRequest},
+        oversight::{
+            admin::{AdminOutcome, AdminRequest},
+            login::{LoginOutcome, LoginRequest},
+        },
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, Refusal, RunnerDefinition, RunnerId, Side,
@@ -279,10 +281,13 @@ impl Backend for Fake {
         Cells::new(1).ok()
     }
 
-    fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
+    fn call(&self, call: Call, _: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         self.calls.lock().unwrap().push(call.clone());
         let planned = self.next.lock().unwrap().pop_front().flatten();
-        let answer = planned.unwrap_or_else(|| self.respond(call));
+        let answer = planned.unwrap_or_else(|| self.respond(call)).map(|response| {
+            let details = samples::details(&response);
+            (response, details)
+        });
         if !*self.held.borrow() {
             return Box::pin(std::future::ready(answer));
         }
@@ -293,13 +298,6 @@ impl Backend for Fake {
         })
     }
 
-    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
-        Box::pin(self.call(call).map_ok(|response| {
-            let details = samples::details(&response);
-            (response, details)
-        }))
-    }
-
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
         if market != MARKET {
             return Box::pin(std::future::ready(Err(ApiError::Refused(Refusal::UnknownMarket))));
@@ -307,14 +305,14 @@ impl Backend for Fake {
         let book = self.book.lock().unwrap();
         let deltas = stream::unfold(self.deltas.subscribe(), |mut deltas| async move {
             match deltas.recv().await {
-                Ok(delta) => Some((Ok(delta), deltas)),
+                Ok(delta) => Some((Ok((delta, None)), deltas)),
                 Err(broadcast::error::RecvError::Lagged(_)) => Some((Err(Lagged), deltas)),
                 Err(broadcast::error::RecvError::Closed) => None,
             }
         });
         let (mut state, mut later) = (self.feed_state.subscribe(), self.feed_state.subscribe());
         let cut_off = async move { later.wait_for(|state| *state == FeedState::CutOff).await.is_ok() };
-        let feed = MarketFeed { image: book.clone(), deltas: deltas.take_until(cut_off).boxed() };
+        let feed = MarketFeed { image: (book.clone(), None), deltas: deltas.take_until(cut_off).boxed() };
         self.feeds_opened.fetch_add(1, Ordering::Relaxed);
         Box::pin(async move {
             match state.wait_for(|state| *state != FeedState::SlowImages).await.as_deref() {

@@ -15,7 +15,6 @@ mod wiring;
 #[cfg(test)]
 mod client_tests;
 #[cfg(any(test, feature = "test-util"))]
-#[doc(hidden)]
 pub mod fake;
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@
 
 use std::{pin::pin, sync::Arc};
 
-use futures::{FutureExt, StreamExt, TryFutureExt, TryStreamExt, future::BoxFuture, stream};
+use futures::{FutureExt, StreamExt, TryFutureExt, future::BoxFuture, stream};
 use stakehold_actors::{
     api::{
         ApiError, Call, Details, Principal, Response,
@@ -13,8 +13,10 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
-        admin::{AdminOutcome, AdminRequest},
-        login::{LoginOutcome, LoginRequest},
+        oversight::{
+            admin::{AdminOutcome, AdminRequest},
+            login::{LoginOutcome, LoginRequest},
+        },
         sportsbook::HouseTotals,
         types::MarketId,
     },
@@ -24,7 +26,7 @@ use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topol
 
 use crate::{
     frontend::service::backend::{
-        Backend, CellGauges, ClusterInfo, DetailedFeed, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
+        Backend, CellGauges, ClusterInfo, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
     },
     sys::threads::hop,
 };
@@ -34,30 +36,13 @@ use crate::{
 pub struct Gateway(pub Arc<Exchange>);
 
 impl Backend for Gateway {
-    fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
-        self.call_detailed(call).map_ok(|(response, _)| response).boxed()
-    }
-
-    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
-        let exchange = self.0.clone();
-        let call = hop::call(async move { bet_delay::observe(pin!(exchange.call_counted(call))).await });
+    fn call(&self, call: Call, reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
+        let (exchange, reason) = (self.0.clone(), reason.to_owned());
+        let call = hop::call(async move { bet_delay::observe(pin!(exchange.call(call, &reason))).await });
         call.map(bet_delay::pass_on).boxed()
     }
 
-    fn call_because(&self, call: Call, reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
-        let (exchange, reason) = (self.0.clone(), reason.to_owned());
-        hop::call(async move { exchange.call_because(call, &reason).await })
-    }
-
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
-        let plain = |feed: DetailedFeed| MarketFeed {
-            image: feed.image.0,
-            deltas: feed.deltas.map_ok(|(delta, _)| delta).boxed(),
-        };
-        self.feed_detailed(market).map_ok(plain).boxed()
-    }
-
-    fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
         let exchange = self.0.clone();
         hop::call(async move {
             let mut feed = exchange.feed(market)?;
@@ -68,9 +53,9 @@ impl Backend for Gateway {
                     FeedEvent::Image(_) => Some((Err(Lagged), feed)),
                 }
             });
-            Ok(DetailedFeed { image, deltas: deltas.boxed() })
+            Ok(MarketFeed { image, deltas: deltas.boxed() })
         })
-        .map_ok(|DetailedFeed { image, deltas }| DetailedFeed { image, deltas: hop::stream(deltas) })
+        .map_ok(|MarketFeed { image, deltas }| MarketFeed { image, deltas: hop::stream(deltas) })
         .boxed()
     }
 

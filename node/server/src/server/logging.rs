@@ -32,22 +32,8 @@ const EXIT_WAIT: Duration = Duration::from_secs(2);
 /// How long a panicking thread waits for its message, in case the process aborts next.
 const PANIC_WAIT: Duration = Duration::from_millis(100);
 
-/// Targets that deployed `log.level` filters may name, and the modules that they stand for.
-const TARGET_ALIASES: [(&str, &str); 10] = [
-    ("bots", "tools::bots"),
-    ("bridge", "frontend::quic"),
-    ("commands", "cli::commands"),
-    ("descriptors", "sys::descriptors"),
-    ("http", "frontend::http"),
-    ("kernel", "server::kernel"),
-    ("mesh", "server::mesh"),
-    ("node", "server::node"),
-    ("signals", "sys::signals"),
-    ("world", "sys::world"),
-];
-
-/// The packages behind the paths of `stakehold`.
-const PACKAGES: [&str; 4] = ["stakehold", "stakehold_common", "stakehold_server", "stakehold_tools"];
+/// The packages that a filter may also name as `stakehold`.
+const PACKAGES: [&str; 3] = ["stakehold_common", "stakehold_server", "stakehold_tools"];
 
 /// Holds `None` if the writer thread could not be started; lines are then written directly.
 static QUEUE: OnceLock<Option<Arc<Queue>>> = OnceLock::new();
@@ -93,7 +79,6 @@ pub fn start(log: &Log) -> Result<(), LogError> {
 }
 
 /// Prints a message on standard error, after the queued log lines. Once the log is started, this does not block.
-#[doc(hidden)]
 pub fn print_error(message: &str) {
     let line = format!("{message}\n");
     match QUEUE.get() {
@@ -103,7 +88,6 @@ pub fn print_error(message: &str) {
 }
 
 /// Sends panic messages through the queue. A node survives a replica's panic, and must not block on reporting it.
-#[doc(hidden)]
 pub fn queue_panics() {
     std::panic::set_hook(Box::new(|panic| {
         print_error(&format!("thread '{}' {panic}", std::thread::current().name().unwrap_or("<unnamed>")));
@@ -162,8 +146,8 @@ fn filter(level: &str) -> Result<EnvFilter, LogError> {
     // stopping node; the cause of the shutdown is logged elsewhere. ractor's spans cost more than the work that they
     // cover.
     let mut filter = level.to_string();
-    for directive in level.split(',').flat_map(resolve_alias) {
-        filter.push_str(&format!(",{directive}"));
+    for path in level.split(',').filter_map(|directive| directive.trim().strip_prefix("stakehold::")) {
+        filter.extend(PACKAGES.map(|package| format!(",{package}::{path}")));
     }
     for (library, quiet) in [("openraft", "openraft=error,openraft::raft::raft_inner=off"), ("ractor", "ractor=error")]
     {
@@ -172,26 +156,6 @@ fn filter(level: &str) -> Result<EnvFilter, LogError> {
         }
     }
     EnvFilter::try_new(filter).map_err(|e| wrong(e.to_string()))
-}
-
-/// The directives that select what a directive for `stakehold::…` names. A target begins with the package that holds
-/// its code, whereas a filter names the public path or one of [`TARGET_ALIASES`].
-fn resolve_alias(directive: &str) -> Vec<String> {
-    let Some(path) = directive.trim().strip_prefix("stakehold::") else { return Vec::new() };
-    let aliased =
-        TARGET_ALIASES.iter().find_map(|(alias, module)| Some(format!("{module}{}", path.strip_prefix(alias)?)));
-    let mut directives = Vec::new();
-    for path in aliased.as_deref().into_iter().chain([path]) {
-        directives.extend(PACKAGES.map(|package| format!("{package}::{path}")));
-        // The kernel lives in the actors crate. Targets match by prefix and the longest wins, so a directive for all of
-        // `server` gets a shorter prefix than one for the kernel alone.
-        let (prefix, rest) = path.split_at(path.find(['[', '=']).unwrap_or(path.len()));
-        if "server::kernel".starts_with(prefix) {
-            let module = if prefix == "server::kernel" { "kernel" } else { "k" };
-            directives.push(format!("stakehold_actors::shell::{module}{rest}"));
-        }
-    }
-    directives
 }
 
 #[cfg(test)]
@@ -220,20 +184,13 @@ mod tests {
     }
 
     #[test]
-    fn a_target_alias_selects_its_module() {
-        const KERNEL: &str = "stakehold_actors::shell::kernel";
+    fn a_filter_selects_its_module_in_any_package() {
         for (level, target, is_selected) in [
-            ("info,stakehold::mesh=debug", "stakehold_server::server::mesh::lane", true),
             ("info,stakehold::server::mesh=debug", "stakehold_server::server::mesh", true),
             ("info,stakehold::server::mesh=debug", "stakehold_server::server::node", false),
-            ("debug,stakehold::http::server=off", "stakehold_server::frontend::http::server", false),
-            ("info,stakehold::commands=debug", "stakehold::cli::commands::serve", true),
-            ("info,stakehold::bots", "stakehold_tools::tools::bots", true),
+            ("debug,stakehold::frontend::http::server=off", "stakehold_server::frontend::http::server", false),
             ("info,stakehold::sys=debug", "stakehold_common::sys::world", true),
-            ("info,stakehold::kernel=debug", KERNEL, true),
-            ("info,stakehold::server=debug", KERNEL, true),
             ("info,stakehold::server=debug", "stakehold_actors::shell::leader", false),
-            ("stakehold::server::kernel=off,stakehold::server=debug", KERNEL, false),
         ] {
             let targets: tracing_subscriber::filter::Targets = filter(level).unwrap().to_string().parse().unwrap();
             assert_eq!(targets.would_enable(target, &tracing::Level::DEBUG), is_selected, "{level}: {target}");
@@ -242,7 +199,7 @@ mod tests {
 
     #[test]
     fn a_level_is_a_level_or_a_filter() {
-        for level in ["error", "info", "off", "info,stakehold::mesh=debug"] {
+        for level in ["error", "info", "off", "info,stakehold::server::mesh=debug"] {
             assert!(filter(level).is_ok(), "{level}");
         }
         for level in ["loud", "info,=x=y", "stakehold=loud"] {

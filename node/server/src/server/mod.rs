@@ -12,9 +12,7 @@
 //! - [`founder`]: serves `stakehold found`.
 //! - [`logging`]: the process's log output. [`otlp`] exports it, and traces.
 
-#[doc(hidden)]
 pub mod admission;
-#[doc(hidden)]
 pub mod backup;
 mod forecast;
 mod founder;
@@ -25,7 +23,6 @@ pub mod mesh;
 pub mod node;
 mod otlp;
 mod payments;
-#[doc(hidden)]
 pub mod seed;
 mod site;
 

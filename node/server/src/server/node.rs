@@ -26,7 +26,6 @@ use stakehold_raft::{
 use tokio::{net::TcpListener, sync::mpsc, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
-#[doc(hidden)]
 pub use self::check::check;
 use crate::{
     config::Config,
@@ -101,7 +100,6 @@ pub enum StartError {
     #[error("{0}")]
     Payments(String),
     #[error("{0}")]
-    #[doc(hidden)]
     Site(String),
 }
 
@@ -138,7 +136,6 @@ impl Node {
     /// As [`Node::start`]. With `control`, the node serves `/v1/dev`.
     ///
     /// Async code is compiled in the crate that polls it, so a plain function boxes it here.
-    #[doc(hidden)]
     pub fn start_with(config: Config, control: Option<NodeControl>) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(Self::assemble(config, control))
     }
@@ -205,6 +202,7 @@ impl Node {
             default_firm_delay: config.default_firm_delay,
             payments: providers.as_ref().map(|providers| providers.terms),
             staff_payouts: payments::staff_terms(&config),
+            staff_payouts_by_default: config.payments.staff_payouts.is_none(),
             approve_unplayed: config.payments.approve_unplayed,
             account_work_ms: config.limits.account_work_ms,
             resting_orders: config.limits.resting_orders,
@@ -262,8 +260,8 @@ impl Node {
         api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
         ledger_log::start(log_settings, &kernel.exchange, founding.cells, &api)
             .map_err(|error| StartError::LedgerLog(format!("The ledger log's thread cannot be started: {error}.")))?;
-        api.staff_payouts.get_or_init(|| config.payments.staff_payouts);
-        if providers.is_some() || config.payments.staff_payouts {
+        let staff_payouts = *api.staff_payouts.get_or_init(|| config.payments.staff_payouts != Some(false));
+        if providers.is_some() || staff_payouts {
             payments::measure(&kernel.exchange, &api);
         }
         if let Some(providers) = providers {
@@ -312,7 +310,6 @@ impl Node {
     }
 
     /// Is cancelled when `stakehold found` has granted this empty node a permit, which takes a restart.
-    #[doc(hidden)]
     pub fn permit_granted(&self) -> CancellationToken {
         self.permit_granted.clone()
     }

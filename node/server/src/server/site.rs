@@ -11,7 +11,7 @@ use lettre::{
 };
 use reqwest::{Method, header::CONTENT_TYPE};
 use serde_json::json;
-use stakehold_actors::domain::{payments::Provider, person::Details};
+use stakehold_actors::domain::{money::payments::Provider, oversight::person::Details};
 
 use super::payments::connection::Connection;
 use crate::{
@@ -24,8 +24,7 @@ use crate::{
         mail::{DevOutbox, Letter, Postman, Undelivered},
         site::{Logo, Site},
     },
-    identity::key_file,
-    sys::files,
+    sys::{files, text},
 };
 
 const LOGO_BYTES_MAX: usize = 256 << 10;
@@ -83,7 +82,7 @@ impl Smtp {
         };
         let mut builder = builder.map_err(|error| format!("`mail.url` cannot be used: {error}."))?.port(port);
         if !mail.user.is_empty() {
-            let password = key_file::plain_text(&read("mail.password_file", &mail.password_file)?).trim().to_owned();
+            let password = text::decode(&read("mail.password_file", &mail.password_file)?).trim().to_owned();
             builder = builder.credentials(Credentials::new(mail.user.clone(), password));
         }
         Ok(Some(Self { transport: builder.build(), from }))

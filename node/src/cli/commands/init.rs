@@ -26,7 +26,7 @@ use clap::{ArgMatches, Args, FromArgMatches, parser::ValueSource};
 use serde_json::json;
 use stakehold_actors::{
     api::Principal,
-    domain::{decimals::Decimals, payments::Currency},
+    domain::money::{decimals::Decimals, payments::Currency},
 };
 use stakehold_raft::{
     Cells, Grouping, NodeId,
@@ -465,13 +465,6 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
     let mut settings = BTreeMap::from([
         ("node", n.to_string()),
         ("currency_decimals", options.decimals().places().to_string()),
-        ("default_non_runners", "COVERED".into()),
-        ("payments.staff_payouts", "true".into()),
-        ("payments.approve_unplayed", "true".into()),
-        ("default_firm_delay", "true".into()),
-        ("refuse_common_passwords", "true".into()),
-        ("limits.account_work_ms", "50".into()),
-        ("limits.resting_orders", "10000".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, io, path::PathBuf};
 
 use clap::Args;
 use stakehold_actors::{
-    domain::{cell::Cell, format, payments::Currency},
+    domain::{cell::Cell, format, money::payments::Currency},
     shell::{Hold, kernel::machines, recovery},
 };
 use stakehold_raft::{

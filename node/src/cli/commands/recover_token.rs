@@ -12,7 +12,7 @@ use crate::{
     frontend::service::auth::{TokenHash, new_token},
     server::admission::recover_token,
     sys::{
-        files,
+        files, text,
         world::{SystemClock, SystemEntropy},
     },
 };
@@ -46,7 +46,7 @@ pub(crate) async fn run(args: RecoverTokenArgs) -> Result<(), String> {
 
 fn read(path: &Path) -> Result<String, String> {
     match files::read(path) {
-        Ok(Some(bytes)) => Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned()),
+        Ok(Some(bytes)) => Ok(text::decode(&bytes)),
         Ok(None) => Err(format!("{} does not exist; give the --dir of `stakehold init`.", path.display())),
         Err(error) => Err(format!("{} cannot be read: {error}.", path.display())),
     }

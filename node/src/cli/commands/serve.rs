@@ -125,14 +125,14 @@ impl ServeArgs {
                 .ok_or_else(|| format!("--peer {peer}: write it as nK=HOST:PORT, such as n2=10.0.0.2:9080."))?;
             overrides.push(Override { key: format!("peers.{name}"), value: address.into(), origin: "--peer".into() });
         }
+        config_paths::resolve(&mut overrides, &self.config, Path::new("."))?;
         Ok((overrides, unknown_variables))
     }
 
     fn resolve(&self, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, String> {
         let (overrides, unknown_variables) = self.overrides(environment)?;
-        let (mut config, _) = Config::load(&self.config, std::iter::empty(), &overrides).map_err(|e| e.to_string())?;
-        let warnings = config_paths::resolve(&mut config, &overrides, Path::new("."))?;
-        Ok(Loaded { config, unknown_variables, warnings })
+        let (config, _) = Config::load(&self.config, std::iter::empty(), &overrides).map_err(|e| e.to_string())?;
+        Ok(Loaded { config, unknown_variables })
     }
 }
 
@@ -140,7 +140,6 @@ impl ServeArgs {
 struct Loaded {
     config: Config,
     unknown_variables: Vec<String>,
-    warnings: Vec<String>,
 }
 
 /// Runs the node until a shutdown signal or a fatal error.
@@ -149,14 +148,11 @@ struct Loaded {
 /// If start-up fails or the node stops on a fatal error.
 pub fn run(args: &ServeArgs) -> Result<(), String> {
     args.join.run(&args.config, &args.overrides(config::environment()?.into_iter())?.0)?;
-    let Loaded { config, unknown_variables, warnings } = args.resolve(config::environment()?.into_iter())?;
+    let Loaded { config, unknown_variables } = args.resolve(config::environment()?.into_iter())?;
     logging::start(&config.log).map_err(|e| e.to_string())?;
     logging::queue_panics();
     for name in unknown_variables {
         tracing::warn!("the environment sets {name}, which is no setting of `stakehold serve`");
-    }
-    for warning in warnings {
-        tracing::warn!("{warning}");
     }
     if args.check {
         return print(on_runtime(node::check(&config)).map_err(|e| e.to_string())?.join("\n"));

@@ -16,7 +16,7 @@ use crate::{
     client::{Target, target::data_dir, tls},
     config::{Log, LogFormat, is_host_port},
     server::logging,
-    sys::signals,
+    sys::{signals, text},
     tools::kafka::{self, Destination, SinkError},
 };
 
@@ -164,14 +164,13 @@ fn sasl_config(args: &KafkaArgs, from_environment: Option<String>) -> Result<Opt
     }))
 }
 
-/// A text file without its byte order mark.
 fn read(path: &Path) -> Result<String, String> {
-    let text = File::open(path).and_then(|file| io::read_to_string(file.take(FILE_BYTES_MAX + 1)));
+    let text = File::open(path).and_then(|file| io::read_to_string(text::reader(file).take(FILE_BYTES_MAX + 1)));
     let text = text.map_err(|error| format!("{} cannot be read: {error}.", path.display()))?;
     if text.len() as u64 > FILE_BYTES_MAX {
         return Err(format!("{} is larger than {} MiB.", path.display(), FILE_BYTES_MAX >> 20));
     }
-    Ok(text.trim_start_matches('\u{feff}').into())
+    Ok(text)
 }
 
 #[cfg(test)]

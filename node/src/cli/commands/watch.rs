@@ -19,7 +19,7 @@ use crate::{
     },
     config::{Log, LogFormat},
     server::logging,
-    sys::{signals, world::on_runtime},
+    sys::{signals, text, world::on_runtime},
     tools::watch::{
         Settings,
         live::{self, Options, WatchError},
@@ -109,7 +109,7 @@ impl SettingsArg {
 }
 
 fn read(path: &Path) -> Result<String, String> {
-    let text = File::open(path).and_then(|file| io::read_to_string(file.take(SETTINGS_BYTES_MAX + 1)));
+    let text = File::open(path).and_then(|file| io::read_to_string(text::reader(file).take(SETTINGS_BYTES_MAX + 1)));
     let text = text.map_err(|error| format!("it cannot be read: {error}"))?;
     if text.len() as u64 > SETTINGS_BYTES_MAX {
         return Err(format!("it is larger than {} MiB", SETTINGS_BYTES_MAX >> 20));

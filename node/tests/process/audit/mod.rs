@@ -14,20 +14,18 @@ use std::{
     time::Duration,
 };
 
-use stakehold::{
-    client::{Client, Target, cluster::Nodes},
-    tools::{
-        bench::{
-            http::{Answer, Connection},
-            setup::set_up,
-            workload::FUNDS,
-        },
-        harness::Cluster,
-    },
-};
+use stakehold::client::{Client, Target, cluster::Nodes};
 use stakehold_actors::{
     api::{AuditView, LedgerView, Request, Response},
     domain::types::Minor,
+};
+use stakehold_tools::tools::{
+    bench::{
+        http::{Answer, Connection},
+        setup::set_up,
+        workload::FUNDS,
+    },
+    harness::Cluster,
 };
 use tokio::{process::Command, sync::watch, task::JoinSet, time::timeout};
 

@@ -10,18 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use stakehold::{
-    client::{Target, target::NodeAddress},
-    frontend::{
-        http,
-        service::{Api, auth::new_token},
-    },
-    server::{
-        gateway::Gateway,
-        kernel::{Kernel, Record},
-    },
-    sys::world::{SystemClock, SystemEntropy},
-};
+use stakehold::client::{Target, target::NodeAddress};
 use stakehold_actors::{
     api::Principal,
     domain::{
@@ -32,11 +21,22 @@ use stakehold_actors::{
     },
     shell::Limits,
 };
+use stakehold_common::sys::world::{SystemClock, SystemEntropy};
 use stakehold_raft::{
     CellId, Cells, HostConfig, Machine as _, NodeId, Out,
     disk::MemDisk,
     ids::kind,
     seam::{Class, Fate, Transport, World},
+};
+use stakehold_server::{
+    frontend::{
+        http,
+        service::{Api, auth::new_token},
+    },
+    server::{
+        gateway::Gateway,
+        kernel::{Kernel, Record},
+    },
 };
 use tokio::{net::TcpListener, sync::mpsc, time::sleep};
 use tokio_util::sync::CancellationToken;

@@ -1,7 +1,8 @@
 //! A restore of an exchange whose provider has paid more than the backup knows.
 
 use serde_json::{Value, json};
-use stakehold::{protocol::payments::generic::Status, tools::fake_provider::FakeProvider};
+use stakehold::protocol::payments::generic::Status;
+use stakehold_tools::tools::fake_provider::FakeProvider;
 
 use crate::support::{
     client::Caller,

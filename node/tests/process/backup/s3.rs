@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde_json::json;
-use stakehold::tools::harness::Ports;
+use stakehold_tools::tools::harness::Ports;
 
 use crate::{
     backup::continuous::back_up_and_restore,

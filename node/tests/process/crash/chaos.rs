@@ -7,11 +7,11 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use stakehold::tools::harness::Cluster;
 use stakehold_actors::{
     api::{ClusterStatus, Request, Response},
     domain::types::Refusal,
 };
+use stakehold_tools::tools::harness::Cluster;
 use tokio::time::{Instant, sleep};
 
 use super::{

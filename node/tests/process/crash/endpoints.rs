@@ -8,14 +8,12 @@ use std::{
     time::Duration,
 };
 
-use stakehold::{
-    client::{Client, ClientError, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, ClusterStatus, Request, Response},
     domain::types::Refusal,
 };
+use stakehold_tools::tools::harness::Cluster;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::rng::Rng;

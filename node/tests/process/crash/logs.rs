@@ -4,8 +4,8 @@
 use std::{collections::BTreeMap, fs};
 
 use serde_json::Value;
-use stakehold::tools::harness::Cluster;
 use stakehold_actors::domain::types::MarketId;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::chaos::Kill;
 

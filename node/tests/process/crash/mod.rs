@@ -22,7 +22,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use stakehold::tools::harness::{Cluster, Layout};
+use stakehold_tools::tools::harness::{Cluster, Layout};
 
 use self::{endpoints::Endpoints, oracle::Oracle, rng::Rng, workload::Workload};
 use crate::support::{machine, program};

@@ -9,8 +9,8 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
-use stakehold::tools::harness::Ports;
 use stakehold_raft::disk::RealDisk;
+use stakehold_tools::tools::harness::Ports;
 
 use crate::support::{client::Caller, eventually, load::Load, site::Site};
 

@@ -1,10 +1,12 @@
 //! Withdrawals that staff pay, in one cell.
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, StaffId, Standing},
-    cases::Rule,
     command::Command,
-    payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
+    money::payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
+    oversight::{
+        admin::{Actor, AdminCommand, StaffId, Standing},
+        cases::Rule,
+    },
     types::{Reference, Refusal},
 };
 use stakehold_raft::Out;

@@ -1,10 +1,9 @@
 //! Payments in a cell that is restored to an earlier time.
 
 use stakehold_actors::domain::{
-    admin::Actor,
-    cases::Rule,
     cell::Cell,
-    payments::{Facts, Flow, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
+    money::payments::{Facts, Flow, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
+    oversight::{admin::Actor, cases::Rule},
 };
 use stakehold_raft::{CellId, Cells, Out};
 

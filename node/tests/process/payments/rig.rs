@@ -1,15 +1,19 @@
 //! One cell with one customer, and a clock that the test moves.
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, Attributed},
-    cases::{CaseQuery, Rule},
     cell::Cell,
     command::{Command, Verdict},
     format,
-    ledger::Account,
-    payments::{
-        Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView,
-        Provider, Step,
+    money::{
+        ledger::Account,
+        payments::{
+            Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus,
+            PaymentView, Provider, Step,
+        },
+    },
+    oversight::{
+        admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, Attributed},
+        cases::{CaseQuery, Rule},
     },
     types::{AccountId, Minor, Reference, Refusal},
 };

@@ -1,14 +1,16 @@
 //! The rules of deposits and withdrawals in one cell.
 
 use stakehold_actors::domain::{
-    admin::{AdminCommand, Standing},
-    cases::Rule,
     cell::Cell,
     command::Command,
-    payments::{
+    money::payments::{
         Currency, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, Provider, Step,
     },
-    protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    oversight::{
+        admin::{AdminCommand, Standing},
+        cases::Rule,
+        protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    },
     types::{Minor, Refusal},
 };
 use stakehold_raft::{CellId, Cells};

@@ -1,7 +1,8 @@
 //! A cluster whose provider is the fake one.
 
 use serde_json::{Value, json};
-use stakehold::{protocol::payments::generic::Status, tools::fake_provider::FakeProvider};
+use stakehold::protocol::payments::generic::Status;
+use stakehold_tools::tools::fake_provider::FakeProvider;
 use tempfile::TempDir;
 
 use crate::support::{client::Caller, eventually, exchange::Exchange};

@@ -2,8 +2,8 @@
 
 use hyper::Method;
 use serde_json::{Value, json};
-use stakehold::tools::harness::Cluster;
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{
     markets::ctl,

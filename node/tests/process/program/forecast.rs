@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Cluster;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{
     markets::ctl,

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::json;
-use stakehold::tools::harness::{Cluster, Layout};
+use stakehold_tools::tools::harness::{Cluster, Layout};
 
 use super::{
     markets::ctl,

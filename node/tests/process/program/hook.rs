@@ -1,7 +1,7 @@
 //! `ctl hook` on a real node.
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Cluster;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{
     markets::ctl_command,

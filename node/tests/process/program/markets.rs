@@ -2,17 +2,15 @@
 
 use std::process::Command;
 
-use stakehold::{
-    client::{Client, ClientError, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, NewOrder, Request, Response},
     domain::{
-        options::{MarketOptions, NonRunners},
+        listing::options::{MarketOptions, NonRunners},
         types::{AccountId, EventId, MarketDefinition, MarketId, Minor, OrderId, Reference, Refusal, RunnerId, Side},
     },
 };
+use stakehold_tools::tools::harness::Cluster;
 
 use crate::support::program;
 

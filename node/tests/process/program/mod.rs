@@ -11,6 +11,7 @@ mod markets;
 mod operation;
 mod pages;
 mod products;
+mod rust_client;
 mod tutorials;
 mod user;
 
@@ -22,7 +23,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process};
-use stakehold::tools::harness::Ports;
+use stakehold_tools::tools::harness::Ports;
 
 use crate::support::{PROGRAM, machine, metrics};
 

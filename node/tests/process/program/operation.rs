@@ -10,7 +10,7 @@ use std::{
     },
 };
 
-use stakehold::tools::harness::Cluster;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::*;
 use crate::support::program;

@@ -4,11 +4,9 @@ use std::time::{Duration, Instant};
 
 use hyper::Method;
 use serde_json::Value;
-use stakehold::{
-    client::{ClientError, HttpClient},
-    tools::harness::Cluster,
-};
+use stakehold::client::{ClientError, HttpClient};
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{LONG, markets::ctl};
 use crate::support::program;

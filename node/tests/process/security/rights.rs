@@ -2,14 +2,12 @@
 //! one fails here until [`ALLOWED`] says who may use it.
 
 use serde_json::{Value, json};
-use stakehold::{
-    client::ClientError,
-    frontend::http::{
-        input::{Input, Query},
-        routes::{Access, Act, ROUTES, Route},
-    },
-};
+use stakehold::client::ClientError;
 use stakehold_actors::api::{ApiError, Principal, Request};
+use stakehold_server::frontend::http::{
+    input::{Input, Query},
+    routes::{Access, Act, ROUTES, Route},
+};
 
 use crate::support::{
     client::Caller,

@@ -3,10 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::{Value, json};
-use stakehold::{
-    client::{QuicClient, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{QuicClient, Target};
+use stakehold_tools::tools::harness::Cluster;
 
 use crate::support::{client::Caller, program};
 

@@ -78,11 +78,15 @@ impl Caller {
         }
     }
 
+    /// As [`Self::send`], but a [retrying](Self::retrying) caller goes on until there is a verdict.
+    pub async fn verdict(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
+        let is_final = |status| !self.retries || ((200..500).contains(&status) && status != 429);
+        found(path, async || Some(self.send(method, path, body).await).filter(|(status, _)| is_final(*status))).await
+    }
+
     /// The body of a call that must succeed.
     pub async fn ok(&self, method: &str, path: &str, body: Value) -> Value {
-        let is_final = |status| !self.retries || ((200..500).contains(&status) && status != 429);
-        let attempt = async || Some(self.send(method, path, &body).await).filter(|(status, _)| is_final(*status));
-        let (status, answer) = found(path, attempt).await;
+        let (status, answer) = self.verdict(method, path, &body).await;
         assert!((200..300).contains(&status), "{method} {path}: {status} {answer}");
         answer
     }

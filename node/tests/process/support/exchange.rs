@@ -3,10 +3,8 @@
 use std::time::SystemTime;
 
 use serde_json::{Value, json};
-use stakehold::{
-    client::{QuicClient, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{QuicClient, Target};
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{client::Caller, eventually, program};
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Ports;
+use stakehold_tools::tools::harness::Ports;
 
 use super::{PROGRAM, client::Caller, eventually, machine};
 
@@ -62,6 +62,26 @@ impl Site {
         let processes = (1..=nodes).map(|n| (n, process(n))).collect();
         let token = made["operator_token"].as_str().unwrap().to_owned();
         (Self { processes, ports: vec![ports], token, directory }, made)
+    }
+
+    /// Gives the nodes of an existing cluster's directory new ports. Starts nothing.
+    pub fn open(directory: tempfile::TempDir, nodes: u16, token: &str) -> Self {
+        machine::share();
+        let ports = Ports::reserve().unwrap();
+        let address = |n: u16| ports.address(n - 1).to_string();
+        let process = |n| {
+            let listen = [format!("--listen-http={}", address(n)), format!("--listen-quic={}", address(n))];
+            let peers = (1..=nodes).map(|peer| format!("--peer=n{peer}={}", address(peer)));
+            (n, Process { child: None, http: address(n), arguments: peers.chain(listen).collect() })
+        };
+        Self { processes: (1..=nodes).map(process).collect(), ports: vec![ports], token: token.into(), directory }
+    }
+
+    /// Kills all nodes, and starts them with further arguments.
+    pub async fn restart(&mut self, flags: &[&str]) {
+        self.running().into_iter().for_each(|node| self.kill(node));
+        self.processes.values_mut().for_each(|process| process.arguments.extend(flags.iter().map(ToString::to_string)));
+        self.start().await;
     }
 
     /// Starts all nodes, and waits until they are ready.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use serde_json::Value;
-use stakehold::sys::world::SystemClock;
+use stakehold_common::sys::world::SystemClock;
 use stakehold_raft::seam::Clock as _;
 
 use super::{PROGRAM, eventually, site::Site};

@@ -9,10 +9,12 @@ use std::{sync::Arc, time::Duration};
 use stakehold_actors::{
     api::{BookView, CancelOrder, NewOrder, OrdersPage, Request, Response, RunnerBook, WhichOrder},
     domain::{
-        batch::{Batch, BatchOrder},
-        order_details::OrderRefs,
-        paging::PAGE_MAX,
-        starting_price::{LIABILITY_MIN, SpTerms},
+        containers::paging::PAGE_MAX,
+        ordering::{
+            batch::{Batch, BatchOrder},
+            order_details::OrderRefs,
+            starting_price::{LIABILITY_MIN, SpTerms},
+        },
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Persistence, Reference, RunnerId, Side},
     },
 };

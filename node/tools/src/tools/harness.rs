@@ -31,10 +31,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Prefix of the environment variables that override settings.
 const PREFIX: &str = "STAKEHOLD_";
 /// In the value of a setting, stands for each node's [spare address](Node::spare).
-#[doc(hidden)]
 pub const SPARE_ADDRESS: &str = "{spare}";
 /// The setting with which the HTTP API has TLS.
-#[doc(hidden)]
 pub const TLS: (&str, &str) = ("TLS_HTTP", "true");
 
 #[derive(Debug, thiserror::Error)]
@@ -94,7 +92,6 @@ pub struct Node {
 
 impl Node {
     /// A third reserved address.
-    #[doc(hidden)]
     pub fn spare(&self) -> SocketAddr {
         self.ports.address(2)
     }

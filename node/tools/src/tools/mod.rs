@@ -17,27 +17,20 @@
 //! - [`fake_provider`]: the payment provider of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
-#[doc(hidden)]
 pub mod autoscale;
-#[doc(hidden)]
 pub mod backtest;
-#[doc(hidden)]
 pub mod backup;
 pub mod bench;
 pub mod bots;
-#[doc(hidden)]
 pub mod demo;
 pub mod fake_provider;
-#[doc(hidden)]
 pub mod fixtures;
 pub mod harness;
 pub mod kafka;
 pub mod log;
-#[doc(hidden)]
 pub mod logins;
 pub mod recording;
 pub mod replay;
-#[doc(hidden)]
 pub mod report;
 pub mod watch;
 

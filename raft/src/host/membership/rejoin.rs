@@ -220,7 +220,6 @@ impl<M: Machine> Host<M> {
 
     /// Sends no join request for this long. A node that may yet become a founder must not make a later incarnation
     /// known, or its peers would ignore the founder for good.
-    #[doc(hidden)]
     pub fn pause_rejoining(&self, time: Duration) {
         self.rejoins.lock().paused_until = Some(Instant::now() + time);
     }
@@ -232,7 +231,7 @@ impl<M: Machine> Host<M> {
         let reply = join.map(|join| self.consider(cell, join));
         self.mesh.reply(incoming.reply, |to| {
             if let Some(reply) = &reply {
-                to.extend_from_slice(&postcard::to_stdvec(reply).expect("plain data"));
+                to.extend_from_slice(&postcard::to_vec(reply).expect("plain data"));
             }
         });
     }
@@ -381,7 +380,7 @@ pub(in crate::host) async fn ask_when_leaderless<M: Machine>(host: Weak<Host<M>>
 /// Sends `join` to every other replica of the cell. That includes the current leader, and the other replies show
 /// whether a quorum is possible.
 async fn ask_all<M: Machine>(host: &Host<M>, cell: CellId, join: Join) -> BTreeMap<NodeId, Reply> {
-    let body = postcard::to_stdvec(&join).expect("plain data");
+    let body = postcard::to_vec(&join).expect("plain data");
     let view = host.view();
     let others = view.replicas_of(cell).iter().filter(|node| **node != join.id.node());
     let calls = others.map(|node| {

@@ -12,7 +12,7 @@ use stakehold_actors::{
     },
     domain::{
         cell::Cell,
-        ledger::Totals,
+        money::ledger::Totals,
         types::{AccountId, MarketId, OrderView, Refusal},
     },
 };

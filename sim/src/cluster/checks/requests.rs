@@ -12,10 +12,9 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::{ApiError, CancelOrder, NewOrder, Principal, Request, Response},
     domain::{
-        batch::Amendment,
         command::{Command, Effect, Fund, IndexedReplacement, Instruction, OrderKey, Replacement, Verdict},
         format,
-        order_details::OrderRefs,
+        ordering::{batch::Amendment, order_details::OrderRefs},
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
     shell::Limits,
@@ -91,9 +90,9 @@ struct Said {
 #[derive(Debug, Default)]
 struct Order {
     /// Mostly one thing.
-    wishes: SmallVec<[Wish; 1]>,
+    wishes: SmallVec<Wish, 1>,
     /// Until when it may be taken, by every try of a call that places it.
-    deadlines: SmallVec<[u64; 2]>,
+    deadlines: SmallVec<u64, 2>,
     /// When a node was first asked for it, in virtual microseconds.
     first_us: u64,
     /// It was once not funded because too much waited for its market's cell.
@@ -335,7 +334,7 @@ pub fn words(command: &Command) -> Words {
         Command::CreateMarketWith { default_non_runners, .. } => *default_non_runners = Default::default(),
         _ => {}
     }
-    postcard::to_stdvec(&command).expect("plain data")
+    postcard::to_vec(&command).expect("plain data")
 }
 
 /// Whether to say it twice is more than to say it once.

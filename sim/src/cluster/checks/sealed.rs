@@ -4,10 +4,10 @@
 use stakehold_actors::{
     api::{ApiError, Request, Response, RoutingKey, WhichOrder},
     domain::{
-        batch::Amendments,
         cell::Cell,
         command::{Command, Verdict},
-        references::Key,
+        ordering::batch::Amendments,
+        retries::references::Key,
         types::{AccountId, MarketId, Minor, Reference, Refusal},
     },
 };

@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::{Principal, Request},
     domain::{
         format,
-        payments::{Flow, PaymentStatus, PaymentView, Provider},
+        money::payments::{Flow, PaymentStatus, PaymentView, Provider},
         types::{AccountId, Minor},
     },
 };
@@ -57,7 +57,8 @@ impl Run {
         }
         let (payments, mut dice) = (self.payments(), Rng::new(rng::of(self.setup.choices, &[0x9A7E, self.now])));
         provider.check_payouts(&payments).unwrap_or_else(|violation| self.watch.violated(violation));
-        let is_raised = self.watch.books(|books| books.cells.all().all(|id| books.cell(id).format() == format::NEWEST));
+        let is_raised =
+            self.watch.books(|books| books.cells.all().all(|id| books.cell(id).format() >= format::PAYMENT_SAFEGUARDS));
         if running.is_empty() || !is_raised {
             return;
         }

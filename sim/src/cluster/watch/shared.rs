@@ -27,7 +27,7 @@ impl SharedEntry {
         let Self { group, index, .. } = self;
         ensure!(!proposed.is_empty(), "L1", "entry {index} of {group} has no batch");
         let (own, internal) = steps.split_at(proposed.len().min(steps.len()));
-        let bytes = |steps: &[Step]| postcard::to_stdvec(steps).expect("batches are plain data");
+        let bytes = |steps: &[Step]| postcard::to_vec(steps).expect("batches are plain data");
         ensure!(bytes(own) == bytes(proposed), "I7", "entry {index} of {group} was not applied as it is in the log");
         for (cell, _) in steps {
             ensure!(self.has(*cell), "Raft", "entry {index} of {group} changes {cell}, which is in another group");

@@ -2,8 +2,10 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    payments::{Currency, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider, UNFINISHED_MAX},
-    protection::LimitKind,
+    money::payments::{
+        Currency, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider, UNFINISHED_MAX,
+    },
+    oversight::protection::LimitKind,
     types::{Minor, Refusal},
 };
 

@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    protection::LimitKind,
+    oversight::protection::LimitKind,
     sportsbook::{
         BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedTicket, TicketId,
         TicketRequest, TicketStatus,

@@ -71,10 +71,10 @@ fn somewhen(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     let span = profile.until_ms.saturating_sub(QUIET_MS) * 1_000 / 2;
     // Half of the clusters have a program in between first. What is drawn for the others stays as it is.
     let peek = rng.clone().draw();
-    let between = format::FIRST + 1 + (peek / 2 % u64::from(format::NEWEST - format::FIRST)) as u16;
+    let between = format::FIRST + 1 + (peek / 2 % u64::from(format::NEWEST - format::FIRST - 1)) as u16;
     for node in 1..=profile.nodes {
         let mut at = QUIET_MS * 1_000 + rng.below(span.max(1));
-        if peek.is_multiple_of(2) && between < format::NEWEST {
+        if peek.is_multiple_of(2) {
             put((QUIET_MS * 1_000).midpoint(at), node, between);
         }
         put(at, node, format::NEWEST);

@@ -6,7 +6,7 @@ use std::ops::Range;
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, OrdersPage, Request, WhichOrder},
     domain::{
-        ladder::Tick,
+        trading::ladder::Tick,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, Persistence, Reference,
             RunnerDefinition, RunnerId, Side, WinFraction,

@@ -3,9 +3,8 @@
 use stakehold_actors::{
     api::Request,
     domain::{
-        catalogue::MarketUpdate,
-        events::Event,
-        order_details::OrderRefs,
+        listing::{catalogue::MarketUpdate, events::Event},
+        ordering::order_details::OrderRefs,
         types::{MarketId, Reference},
     },
 };

@@ -6,11 +6,13 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},
     domain::{
-        batch::{Amendment, Amendments, Batch, BatchOrder},
-        cash_out::CashOut,
-        options::{MarketOptions, NonRunners},
-        order_details::OrderRefs,
-        starting_price::OrderType,
+        listing::options::{MarketOptions, NonRunners},
+        ordering::{
+            batch::{Amendment, Amendments, Batch, BatchOrder},
+            cash_out::CashOut,
+            order_details::OrderRefs,
+            starting_price::OrderType,
+        },
         types::{AccountId, MarketId, OrderId, Persistence, Reference},
     },
 };

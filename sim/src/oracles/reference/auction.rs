@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use stakehold_actors::domain::{
-    starting_price::Reconciliation,
+    ordering::starting_price::Reconciliation,
     types::{MarketStatus, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 

@@ -3,9 +3,11 @@
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal},
         command::{Instruction, OrderKey, Verdict},
-        starting_price::{OrderType, SpTerms},
+        ordering::{
+            batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal},
+            starting_price::{OrderType, SpTerms},
+        },
         types::{Minor, OrderId, OrderRequest, Refusal},
     },
 };

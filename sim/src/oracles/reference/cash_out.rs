@@ -1,8 +1,8 @@
 //! Reference cash-out (betting products). It hedges on a copy of the market, and finds each stake by bisection.
 
 use stakehold_actors::domain::{
-    cash_out::{CashOut, CashedOut},
     command::OrderKey,
+    ordering::cash_out::{CashOut, CashedOut},
     types::{AccountId, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 

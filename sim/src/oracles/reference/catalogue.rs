@@ -2,9 +2,8 @@
 //! exchange's own validators.
 
 use stakehold_actors::domain::{
-    catalogue::MarketUpdate,
     command::{Instruction, Verdict},
-    events::Event,
+    listing::{catalogue::MarketUpdate, events::Event},
     types::{MarketId, MarketStatus, Refusal},
 };
 use stakehold_raft::ids::kind;

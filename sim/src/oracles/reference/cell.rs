@@ -7,12 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
-        batch::Amendments,
-        cash_out::CashedOut,
-        catalogue::Catalogue,
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
-        events::Event,
-        options::NonRunners,
+        listing::{catalogue::Catalogue, events::Event, options::NonRunners},
+        ordering::{batch::Amendments, cash_out::CashedOut},
         sportsbook::TicketId,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },

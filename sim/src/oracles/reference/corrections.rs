@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{CollectKind, CreditKind, Verdict},
-    corrections::{Bets, Correction, CorrectionMessage, Fix},
-    options::NonRunners,
+    listing::options::NonRunners,
+    oversight::corrections::{Bets, Correction, CorrectionMessage, Fix},
     types::{AccountId, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
 use stakehold_raft::CellId;

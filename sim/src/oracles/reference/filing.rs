@@ -1,10 +1,10 @@
 //! Sealed markets. Their verdicts leave the state machine, and a search of the history must give every one of them.
 
 use stakehold_actors::domain::{
-    batch::BatchRefusal,
+    archive::filed_answers::Answers,
     command::{Instruction, OrderKey},
-    filed_answers::Answers,
-    references::Key,
+    ordering::batch::BatchRefusal,
+    retries::references::Key,
     types::{MarketId, Refusal},
 };
 use stakehold_raft::{Machine, limit};

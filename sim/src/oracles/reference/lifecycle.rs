@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    options::NonRunners,
+    listing::options::NonRunners,
     types::{AccountId, MarketResult, MarketStatus, OrderId, Persistence, Refusal, RunnerId, Side},
 };
 

@@ -2,7 +2,7 @@
 
 use num_bigint::BigInt;
 use stakehold_actors::domain::{
-    lines::Score,
+    trading::lines::Score,
     types::{MarketDefinition, MarketResult, RunnerId, WinFraction},
 };
 

@@ -6,11 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{MarketSummary, MarketView, RunnerView},
     domain::{
-        catalogue::Catalogue,
         command::{Admission, Instruction, OrderKey},
-        delay::DelayRules,
-        options::NonRunners,
-        starting_price::SpTerms,
+        listing::{catalogue::Catalogue, options::NonRunners},
+        ordering::{delay::DelayRules, starting_price::SpTerms},
         types::{
             AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, RunnerId, Side,

@@ -2,12 +2,10 @@
 //! winner by the runner's name.
 
 use stakehold_actors::domain::{
-    catalogue::MarketUpdate,
     command::{Command, Verdict},
-    events::Event,
-    lines::Score,
+    listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
     matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, Scoreboard},
-    options::NonRunners,
+    trading::lines::Score,
     types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, RunnerId, WinFraction},
 };
 use stakehold_raft::ids::kind;

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::WalletReceipt,
     domain::{
-        admin::Actor,
         command::{Command, Verdict},
-        payments::{
+        money::payments::{
             Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status,
             StaffStep,
         },
+        oversight::admin::Actor,
         types::{AccountId, Minor, Reference, Refusal},
     },
 };

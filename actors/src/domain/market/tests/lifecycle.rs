@@ -117,7 +117,7 @@ fn a_market_survives_its_snapshot() {
     harness.market.begin_settlement(fractions(&[(A, 1, 1), (B, 0, 1)]), &mut harness.out).unwrap();
     harness.out.clear();
     assert!(!harness.market.settlement_step(1, &mut harness.out));
-    let bytes = postcard::to_stdvec(&harness.market).unwrap();
+    let bytes = postcard::to_vec(&harness.market).unwrap();
     let mut copy: Market = postcard::from_bytes(&bytes).unwrap();
     copy.restore_supplement(harness.market.saved_supplement().clone());
     assert_eq!(copy, harness.market);

@@ -6,7 +6,7 @@ use super::*;
 use crate::domain::trading::ladder::Tick;
 
 fn round_trip(market: &Market) -> Market {
-    postcard::from_bytes(&postcard::to_stdvec(market).unwrap()).unwrap()
+    postcard::from_bytes(&postcard::to_vec(market).unwrap()).unwrap()
 }
 
 #[test]

@@ -121,7 +121,7 @@ proptest! {
                 prop_assert!(after <= before || has_placed(other));
             }
             // A market is uncovered when it is deserialised.
-            let mut copy: Market = postcard::from_bytes(&postcard::to_stdvec(&harness.market).unwrap()).unwrap();
+            let mut copy: Market = postcard::from_bytes(&postcard::to_vec(&harness.market).unwrap()).unwrap();
             prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
             copy.restore_supplement(harness.market.saved_supplement().clone());
             copy.set_non_runners(NonRunners::Covered);

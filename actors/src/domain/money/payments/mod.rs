@@ -145,7 +145,6 @@ pub struct Terms {
 
 /// A node's settings for withdrawals that staff pay. See [`Terms`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct StaffTerms {
     pub currency: Currency,
     pub approve_above: Minor,
@@ -153,7 +152,6 @@ pub struct StaffTerms {
 
 /// How a new withdrawal differs from that of [`PaymentCommand::Begin`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Handling {
     pub by_staff: bool,
     /// The customer asked for an instant withdrawal, so a retry is the same call as that.
@@ -189,19 +187,15 @@ pub enum PaymentCommand {
     /// Opens a case for a payment that the provider should know and does not. An open deposit also fails.
     Missing(PaymentId),
     /// As `Begin`, for a withdrawal.
-    #[doc(hidden)]
     BeginWith(NewPayment, Handling),
     /// Sets a captured deposit's refunds and disputes to those observed, even if they are lower. The sender must read
     /// the payment first, then fetch the observation, and give the payment's `updated` as `read`. If the payment has
     /// changed since, nothing happens. After a revision, `Observe` no longer changes the refunds and disputes.
-    #[doc(hidden)]
     Revise { id: PaymentId, seen: Observation, read: Stamp },
     /// Only the claim's holder, or the operator, may end a claim.
-    #[doc(hidden)]
     ByStaff { account: AccountId, payment: PaymentNumber, actor: Actor, step: StaffStep },
     /// As `Observe`, but first stores the payment if a restore has lost it. A withdrawal's money leaves the wallet, as
     /// debt if need be. If the account is lost too, it is created and blocked, so that its number is not used again.
-    #[doc(hidden)]
     Adopt(PaymentId, Observation),
 }
 

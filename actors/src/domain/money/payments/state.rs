@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, iter, sync::Arc};
 
 use serde::{Deserialize, Serialize};
+use stakehold_raft::plain::ReadError;
 use stakehold_raft::{CellId, machine::Stamp, plain};
 
 use super::{Facts, NewPayment, Payment, PaymentId, PaymentKey, PaymentNumber, PaymentQuery, PaymentView, Provider};
@@ -164,7 +165,7 @@ impl Payments {
         iter::once(plain::write(&self.balances, Vec::new())).chain(self.all.chunks()).chain(later.into_iter().flatten())
     }
 
-    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, ReadError> {
         let (balances, rest) = postcard::take_from_bytes(bytes)?;
         *bytes = rest;
         let mut payments = Self { balances, ..Self::default() };

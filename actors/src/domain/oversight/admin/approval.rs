@@ -101,13 +101,11 @@ impl Approval {
         self.deed.market.filter(|_| !matches!(self.command, Command::Sportsbook(_)))
     }
 
-    #[doc(hidden)]
     pub fn correction(&self) -> Option<&Correction> {
         if let Command::Correct(correction) = &self.command { Some(correction) } else { None }
     }
 
     /// The name of the service key that the command would make.
-    #[doc(hidden)]
     pub fn key_name(&self) -> Option<&str> {
         let Command::Admin(command) = &self.command else { return None };
         if let AdminCommand::AddServiceKey { name, .. } = &**command { Some(name) } else { None }

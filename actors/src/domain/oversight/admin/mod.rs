@@ -22,7 +22,6 @@ mod state;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
-#[doc(hidden)]
 pub use self::service_keys::{SERVICE_KEYS_MAX, ServiceKey};
 pub use self::{
     act::{ACTS_KEPT, Act, ActKey, ActOutcome, ActQuery, REASON_CHARS_MAX, validate_reason},
@@ -108,7 +107,6 @@ pub enum AdminCommand {
         abandoned: Option<String>,
     },
     /// `key` is one of [`StaffId::keys_of`] the actor.
-    #[doc(hidden)]
     AddServiceKey {
         key: StaffId,
         name: String,
@@ -116,18 +114,15 @@ pub enum AdminCommand {
         hash: Digest,
         grant: Grant,
     },
-    #[doc(hidden)]
     RevokeServiceKey {
         key: StaffId,
     },
     /// Arms or renews the heartbeat of the service key that gives it, or disarms it with 0. It is not recorded as an act.
-    #[doc(hidden)]
     FeedHeartbeat {
         cell: CellId,
         timeout_ms: u64,
     },
     /// Without `gates` they stay as they are. A provider's decision has its `check`, and applies only while that is pending.
-    #[doc(hidden)]
     SetIdentity {
         account: AccountId,
         identity: Identity,
@@ -217,7 +212,6 @@ pub enum AdminRequest {
         finding: Box<Finding>,
     },
     /// Returns [`AdminOutcome::Done`].
-    #[doc(hidden)]
     Correct {
         actor: Actor,
         reason: String,
@@ -249,27 +243,20 @@ pub enum AdminQuery {
     /// Returns [`AdminOutcome::Cases`], which is empty for an unknown case.
     Case(CaseId),
     /// A page of the payouts that a correction could take back. An account can have several.
-    #[doc(hidden)]
     Payouts(Option<PayoutKey>),
     /// The available balances of these accounts, which are the cell's own.
-    #[doc(hidden)]
     Available(Vec<AccountId>),
-    #[doc(hidden)]
     ServiceKeys,
-    #[doc(hidden)]
     PendingIdentities,
-    #[doc(hidden)]
     Preview(Box<Correction>),
     /// Those with these ids, or without any, the latest.
-    #[doc(hidden)]
     Corrections(Vec<CorrectionId>),
-    #[doc(hidden)]
     Debts,
+    UnpaidWithdrawals,
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub enum PayoutKey {
     Market(MarketId, u32),
     Ticket(TicketId),
@@ -286,24 +273,18 @@ pub enum AdminOutcome {
     Acts(Vec<Act>),
     /// Newest first.
     Cases(Vec<Case>),
-    #[doc(hidden)]
     Payouts(Paged<(AccountId, Minor), PayoutKey>),
-    #[doc(hidden)]
     Available(Vec<Minor>),
-    #[doc(hidden)]
     ServiceKeys(Vec<ServiceKey>),
     /// For [`AdminCommand::FeedHeartbeat`]: when it last expired.
-    #[doc(hidden)]
     FeedHeartbeat(Option<Stamp>),
     /// Since when each has waited.
-    #[doc(hidden)]
     PendingIdentities(Vec<(Stamp, AccountId)>),
-    #[doc(hidden)]
     Preview(Result<Preview, Refusal>),
-    #[doc(hidden)]
     Corrections(Vec<Corrected>),
-    #[doc(hidden)]
     Debts(Vec<Debt>),
+    /// Whether the cell has any, or `None` if its format does not say.
+    UnpaidWithdrawals(Option<bool>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

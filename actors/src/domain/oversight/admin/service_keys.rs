@@ -18,14 +18,12 @@ const OPERATOR: u64 = 1_000;
 
 impl StaffId {
     /// The numbers that a key of this maker can have.
-    #[doc(hidden)]
     pub fn keys_of(maker: Actor) -> impl Iterator<Item = Self> {
         let prefix = if let Actor::Staff(staff) = maker { staff.0 } else { OPERATOR };
         (0..SERVICE_KEYS_MAX).map(move |serial| Self(prefix.saturating_mul(SERVICE_KEYS_MAX).saturating_add(serial)))
     }
 
     /// Who made this service key. `None` for a person.
-    #[doc(hidden)]
     pub fn maker(self) -> Option<Actor> {
         match self.0 / SERVICE_KEYS_MAX {
             ..OPERATOR => None,
@@ -37,7 +35,6 @@ impl StaffId {
 
 impl Actor {
     /// The actor's number, if it is a service key.
-    #[doc(hidden)]
     pub fn service_key(self) -> Option<StaffId> {
         if let Self::Staff(staff) = self { staff.maker().map(|_| staff) } else { None }
     }

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, iter, sync::Arc};
 
-use stakehold_raft::{machine::Stamp, plain};
+use stakehold_raft::{
+    machine::Stamp,
+    plain::{self, ReadError},
+};
 
 use super::{
     Actor, Direction, Policy, Staff, StaffId, Standing, act::Acts, approval::Approvals, restrictions::Restrictions,
@@ -79,7 +82,7 @@ impl AdminState {
             .chain(safeguards.into_iter().map(|_| plain::write(&*self.corrections, Vec::new())))
     }
 
-    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, ReadError> {
         let ((policy, staff, approvals, acts), rest) = postcard::take_from_bytes(bytes)?;
         *bytes = rest;
         let (staff, approvals, acts) = (Arc::new(staff), Arc::new(approvals), Arc::new(acts));

@@ -174,7 +174,6 @@ pub enum LoginAction {
         code: Digest,
         hash: PasswordHash,
     },
-    #[doc(hidden)]
     Person(PersonAction),
 }
 
@@ -192,9 +191,7 @@ pub enum LoginQuery {
     View(Holder),
     Enrolment(Holder),
     Factors(Holder),
-    #[doc(hidden)]
     Person(AccountId),
-    #[doc(hidden)]
     Namesakes(NameKey),
 }
 
@@ -242,9 +239,7 @@ pub enum LoginOutcome {
         is_first: bool,
     },
     Factors(Vec<Factor>),
-    #[doc(hidden)]
     Person(Box<Person>),
-    #[doc(hidden)]
     Namesakes(Vec<AccountId>),
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
+use stakehold_raft::plain::ReadError;
 
 use super::{
     Asker, CHALLENGE_MS, Digest, Enrolment, Factor, FactorUse, Holder, Key, LoginAction, LoginCommand, LoginOutcome,
@@ -199,7 +200,7 @@ impl Logins {
         self.names.chunks().chain(self.holders.chunks())
     }
 
-    pub(in crate::domain) fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub(in crate::domain) fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         Ok(Self { names: Buckets::read(bytes)?, holders: Buckets::read(bytes)? })
     }
 }

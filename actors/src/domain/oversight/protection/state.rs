@@ -1,6 +1,6 @@
 //! A cell's protection state, and its encoding in a snapshot.
 
-use stakehold_raft::machine::Stamp;
+use stakehold_raft::{machine::Stamp, plain::ReadError};
 
 use super::{LimitKind, ProtectionChange, ProtectionEvent, ProtectionView, account::Protection};
 use crate::domain::{
@@ -100,7 +100,7 @@ impl Protections {
         self.accounts.chunks().chain(self.barred.chunks())
     }
 
-    pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         Ok(Self { accounts: Buckets::read(bytes)?, barred: Buckets::read(bytes)? })
     }
 }

@@ -10,7 +10,9 @@
 
 use std::{mem, sync::Arc};
 
+use postcard::{DecodeError, UnexpectedEnd};
 use stakehold_raft::plain;
+use stakehold_raft::plain::ReadError;
 
 use super::{Key, Record, Stored};
 use crate::domain::{containers::prefetch, types::AccountId};
@@ -130,18 +132,15 @@ impl List {
     ///
     /// # Errors
     /// If the input is malformed.
-    pub fn read(bytes: &mut &[u8], len: u64) -> Result<Self, postcard::Error> {
+    pub fn read(bytes: &mut &[u8], len: u64) -> Result<Self, ReadError> {
         let mut read = Self::default();
         for _ in 0..len {
             let entry = bytes.split_at_checked(LENGTH).and_then(|(length, rest)| {
                 rest.split_at_checked(usize::from(u16::from_le_bytes(length.try_into().ok()?)))
             });
-            let (entry, rest) = entry.ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
-            let verdict = entry.get(KEY + CONTENT..).ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
-            let (_, more) = postcard::take_from_bytes::<Stored>(verdict)?;
-            if !more.is_empty() {
-                return Err(postcard::Error::DeserializeBadEncoding);
-            }
+            let (entry, rest) = entry.ok_or(DecodeError::Pop(UnexpectedEnd))?;
+            let verdict = entry.get(KEY + CONTENT..).ok_or(DecodeError::Pop(UnexpectedEnd))?;
+            postcard::from_bytes_exact::<Stored>(verdict)?;
             read.append(|bytes| bytes.extend_from_slice(entry));
             *bytes = rest;
         }

@@ -6,7 +6,7 @@ use futures::{
 };
 use stakehold_actors::{
     api::MarketDelta,
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
 };
 
 use super::{ClientError, QuicClient, unexpected_message};

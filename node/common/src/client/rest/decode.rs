@@ -3,11 +3,12 @@
 use stakehold_actors::{
     api::{ApiError, Details, Response},
     domain::{
-        batch::BatchRefusal,
-        cleared::ClearedAmounts,
-        market_data::TradesPage,
-        order_details::{OrderFacts, OrderRefs},
-        paging::Paged,
+        containers::paging::Paged,
+        ordering::{
+            batch::BatchRefusal,
+            order_details::{OrderFacts, OrderRefs},
+        },
+        reads::{cleared::ClearedAmounts, market_data::TradesPage},
         types::Refusal,
     },
 };

@@ -3,8 +3,8 @@
 use stakehold_actors::{
     api::{Response, payments::PaymentRequest},
     domain::{
-        paging::Paged,
-        payments::{Flow, PaymentView, StaffStep},
+        containers::paging::Paged,
+        money::payments::{Flow, PaymentView, StaffStep},
     },
 };
 

@@ -6,7 +6,7 @@ use stakehold_actors::{
         ApiError, Response,
         sportsbook::{BookRequest, BookResponse},
     },
-    domain::{batch::BatchRefusal, paging::Paged, types::Refusal},
+    domain::{containers::paging::Paged, ordering::batch::BatchRefusal, types::Refusal},
 };
 
 use super::{ClientError, Outgoing, Url, failure, get, post, read, send};

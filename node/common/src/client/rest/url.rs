@@ -2,9 +2,12 @@
 
 use std::fmt::{Display, Write as _};
 
-use stakehold_actors::{api::OrdersPage, domain::filters::TimeRange};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use stakehold_actors::{api::OrdersPage, domain::listing::filters::TimeRange};
 
 use super::{Decode, Outgoing};
+
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(super) struct Url(String);
 
@@ -15,14 +18,7 @@ impl Url {
 
     pub fn with(mut self, name: &str, value: impl Display) -> Self {
         let separator = if self.0.contains('?') { '&' } else { '?' };
-        let _ = write!(self.0, "{separator}{name}=");
-        for byte in value.to_string().bytes() {
-            if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-                self.0.push(byte.into());
-            } else {
-                let _ = write!(self.0, "%{byte:02X}");
-            }
-        }
+        let _ = write!(self.0, "{separator}{name}={}", utf8_percent_encode(&value.to_string(), RESERVED));
         self
     }
 

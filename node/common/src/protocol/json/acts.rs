@@ -1,7 +1,7 @@
 //! Administrative acts and approvals as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::admin::{self, Act, ActKey, ActOutcome, Actor, Role};
+use stakehold_actors::domain::oversight::admin::{self, Act, ActKey, ActOutcome, Actor, Role};
 use stakehold_raft::CellId;
 use utoipa::ToSchema;
 
@@ -9,7 +9,6 @@ use super::named;
 use crate::protocol::problem::code_of;
 
 /// The request header that explains an act.
-#[doc(hidden)]
 pub const REASON: &str = "stakehold-reason";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -111,7 +110,6 @@ impl From<Act> for ActRecord {
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[doc(hidden)]
 pub struct Acts {
     /// Newest first.
     pub acts: Vec<ActRecord>,
@@ -121,12 +119,10 @@ pub struct Acts {
     pub complete: bool,
 }
 
-#[doc(hidden)]
 pub fn cursor(ActKey { at, cell, number }: ActKey) -> String {
     format!("{at}.{}.{number}", cell.0)
 }
 
-#[doc(hidden)]
 pub fn parse_cursor(text: &str) -> Option<ActKey> {
     let (at, rest) = text.trim().split_once('.')?;
     let (cell, number) = rest.split_once('.')?;
@@ -134,7 +130,6 @@ pub fn parse_cursor(text: &str) -> Option<ActKey> {
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[doc(hidden)]
 pub struct Approval {
     pub approval: u64,
     pub proposer: ActActor,
@@ -180,7 +175,6 @@ impl From<admin::Approval> for Approval {
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[doc(hidden)]
 pub struct Approvals {
     /// Newest first.
     pub approvals: Vec<Approval>,

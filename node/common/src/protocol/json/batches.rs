@@ -2,9 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    batch::{Amendment, BatchOrder as ApiOrder, NewOrder},
-    order_details::OrderRefs,
-    starting_price::OrderType,
+    ordering::{
+        batch::{Amendment, BatchOrder as ApiOrder, NewOrder},
+        order_details::OrderRefs,
+        starting_price::OrderType,
+    },
     types::{AccountId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 use utoipa::ToSchema;

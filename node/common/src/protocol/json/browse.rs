@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    browse::{Browsed, Found, Group, Place},
-    paging::Paged,
+    containers::paging::Paged,
+    listing::browse::{Browsed, Found, Group, Place},
     types::{EventId, MarketId},
 };
 use utoipa::ToSchema;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    cases::{self, CaseId, CaseStatus, Figure as ApiFigure, Finding, Rule, Subject},
+    oversight::cases::{self, CaseId, CaseStatus, Figure as ApiFigure, Finding, Rule, Subject},
     types::{AccountId, MarketId},
 };
 use stakehold_raft::CellId;
@@ -153,12 +153,10 @@ pub struct Cases {
     pub complete: bool,
 }
 
-#[doc(hidden)]
 pub fn cursor((opened, id): (u64, CaseId)) -> String {
     format!("{opened}.{id}")
 }
 
-#[doc(hidden)]
 pub fn parse_cursor(text: &str) -> Option<(u64, CaseId)> {
     let (opened, id) = text.trim().split_once('.')?;
     Some((opened.parse().ok()?, CaseId(id.parse().ok()?)))

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    cash_out::{CashOutRecord, CashedOut as ApiCashedOut, Hedge, Quote, WHOLE_BP},
+    ordering::cash_out::{CashOutRecord, CashedOut as ApiCashedOut, Hedge, Quote, WHOLE_BP},
     types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId, Side},
 };
 use utoipa::ToSchema;

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    catalogue::{MarketFlags as ApiFlags, MarketUpdate},
-    events::{Category as ApiCategory, Event},
+    listing::{
+        catalogue::{MarketFlags as ApiFlags, MarketUpdate},
+        events::{Category as ApiCategory, Event},
+    },
     types::{EventId, Reference, RunnerId},
 };
 use utoipa::ToSchema;
@@ -97,7 +99,6 @@ impl PutEvent {
         Self { event, name, sport, competition, region, country, timezone, venue, open_date, reference }
     }
 
-    #[doc(hidden)]
     pub fn into_event(self, event: EventId) -> Result<Event, String> {
         if let Some(named) = self.event.filter(|named| *named != event) {
             return Err(format!("`event` is {named}, and the path names event {event}; leave it out of the body."));
@@ -224,7 +225,6 @@ impl UpdateMarket {
         }
     }
 
-    #[doc(hidden)]
     pub fn into_update(self) -> Result<MarketUpdate, String> {
         let time = |field: &str, at: Option<u64>, clear| match (at, clear) {
             (Some(_), true) => Err(format!("Give `{field}` or `clear_{field}`, not both.")),

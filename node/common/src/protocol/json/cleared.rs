@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    cleared::{ClearedAmounts, ClearedMarket as ApiCleared},
+    reads::cleared::{ClearedAmounts, ClearedMarket as ApiCleared},
     types::{EventId, MarketId, Minor},
 };
 use utoipa::ToSchema;

@@ -194,7 +194,6 @@ mirror! {
 
 /// What the house could lose although the ledgers balance, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[doc(hidden)]
 pub struct WorstCase {
     /// The returns less the stakes, if every open ticket wins.
     #[schema(value_type = i64)]
@@ -212,7 +211,6 @@ pub struct WorstCase {
 }
 
 /// The audit's warning if accounts are in debt; `amount` is the debt in the reader's units.
-#[doc(hidden)]
 pub fn debt_warning(owed: i128, amount: &str) -> Option<String> {
     (owed != 0).then(|| {
         format!(

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    corrections::{self, Bets},
+    oversight::corrections::{self, Bets},
     sportsbook::TicketId,
     types::{AccountId, MarketId, OrderId, Reference, RunnerId},
 };

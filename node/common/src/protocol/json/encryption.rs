@@ -36,7 +36,6 @@ impl From<KeyUsage> for Encryption {
 }
 
 /// A key's id, or `none` for data in the clear.
-#[doc(hidden)]
 pub fn key_name(key: Option<KeyId>) -> String {
     key.map_or_else(|| "none".into(), |key| key.to_string())
 }

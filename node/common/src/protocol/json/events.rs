@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    ledger,
-    payments::Provider,
+    money::{ledger, payments::Provider},
     records::{Fill, FillKind, LoginKind, PaymentKind, Record},
     types::{AccountId, MarketId, Minor, OrderId, RunnerId, Side},
 };

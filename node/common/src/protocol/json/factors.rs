@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use stakehold_actors::domain::login::{FactorKind, FactorLabel, LoginView};
+use stakehold_actors::domain::oversight::login::{FactorKind, FactorLabel, LoginView};
 use utoipa::ToSchema;
 
 use super::named;

@@ -1,5 +1,4 @@
-//! A second reader for requests that `serde_json` rejects. It accepts other spellings of the same value and describes
-//! errors in JSON's terms:
+//! Reads the JSON of requests. It accepts other spellings of the same value and describes errors in JSON's terms:
 //!
 //! - `null` in a known field is the same as omitting the field.
 //! - `350.0` and `3.5e2` are the integer 350. The digits are converted exactly, never through a float.
@@ -7,7 +6,7 @@
 //!
 //! Each level is parsed when the target type asks for it, so the type bounds the recursion.
 
-use std::{collections::BTreeMap, fmt};
+use std::{borrow::Cow, collections::BTreeMap, fmt};
 
 use serde::{
     Deserialize, Deserializer,
@@ -120,12 +119,11 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
         f32 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
     }
 
-    /// Native requests use this only for times, which are strings or unsigned integers.
+    /// In native requests, a number that may also be something else is a time.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        match self.1 {
-            Native if self.0.get().starts_with('"') => self.deserialize_str(visitor),
-            Native => self.deserialize_u64(visitor),
-            Betfair => self.0.deserialize_any(visitor),
+        match (self.1, self.0.get().as_bytes()) {
+            (Native, [b'-' | b'0'..=b'9', ..]) => self.deserialize_u64(visitor),
+            _ => self.0.deserialize_any(visitor),
         }
     }
 
@@ -199,7 +197,7 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     ) -> Result<V::Value, Error> {
         let word = match self.1 {
             Native => {
-                let given = String::deserialize(self.0).unwrap_or_default();
+                let Text(given) = Text::deserialize(self.0).unwrap_or_default();
                 let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(&given));
                 word.ok_or_else(|| self.expected(&format!("`{}`", words.join("` or `"))))
             }
@@ -217,6 +215,10 @@ impl<'de> IntoDeserializer<'de, Error> for Lenient<'de> {
     }
 }
 
+/// A string that is copied only if it has escapes.
+#[derive(Default, Deserialize)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+
 /// Collects the members of an object for the struct of this name.
 struct Members {
     name: &'static str,
@@ -225,15 +227,15 @@ struct Members {
 }
 
 impl<'de> Visitor<'de> for Members {
-    type Value = Vec<(String, Lenient<'de>)>;
+    type Value = Vec<(Cow<'de, str>, Lenient<'de>)>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let (Self { name, fields, dialect }, mut members, mut count) = (self, Self::Value::new(), 0);
-        while let Some((mut key, value)) = map.next_entry::<String, &RawValue>()? {
+        let (Self { name, fields, dialect }, mut members, mut count) = (self, Self::Value::with_capacity(8), 0);
+        while let Some((Text(key), value)) = map.next_entry::<_, &RawValue>()? {
             let value = Lenient(value, dialect);
             if dialect == Native {
                 let field =
@@ -247,12 +249,12 @@ impl<'de> Visitor<'de> for Members {
                 if count > MEMBERS_MAX {
                     return Err(A::Error::custom(format_args!("an object may have at most {MEMBERS_MAX} members")));
                 }
-                key.truncate(key.floor_char_boundary(SHOWN_CHARS_MAX));
-                let is_misspelt = || fields.iter().any(|field| strsim::jaro_winkler(field, &key) >= MISSPELT);
+                let key = &key[..key.floor_char_boundary(SHOWN_CHARS_MAX)];
+                let is_misspelt = || fields.iter().any(|field| strsim::jaro_winkler(field, key) >= MISSPELT);
                 // The target type rejects the unknown and repeated ones that are kept.
-                match spelt(fields, &key) {
+                match spelt(fields, key) {
                     Some(field) => members.push((field.into(), value)),
-                    None if name == "Closed" || is_misspelt() => members.push((key, value)),
+                    None if name == "Closed" || is_misspelt() => members.push((key.to_owned().into(), value)),
                     None => {}
                 }
             }

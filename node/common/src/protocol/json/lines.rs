@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use stakehold_actors::domain::{
-    lines::{Handicap, LineKind, Score},
+    trading::lines::{Handicap, LineKind, Score},
     types::{RunnerDefinition, RunnerId},
 };
 

@@ -1,7 +1,7 @@
 //! A login with its keys, sessions and profile as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::{
+use stakehold_actors::domain::oversight::{
     admin::Standing,
     login::{Digest, Key, KeyKind, LoginView, Profile as ApiProfile, Scope},
 };

@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{BookView, RunnerBook},
     domain::{
-        cross,
-        market_data::{
+        reads::market_data::{
             Candle as ApiCandle, DepthView, PositionView, PublicTrade as ApiTrade, RunnerHistory,
             RunnerPosition as ApiPosition, TradeKey, TradesPage,
         },
+        trading::cross,
         types::{AccountId, MarketId, MarketStatus, Minor, RunnerId, Side},
     },
 };
@@ -92,7 +92,6 @@ impl BookDepth {
     }
 
     /// Keeps the best `depth` levels of each side.
-    #[doc(hidden)]
     pub fn truncate(&mut self, depth: usize) {
         for levels in self.runners.iter_mut().flat_map(|runner| [&mut runner.to_back, &mut runner.to_lay]) {
             levels.truncate(depth);
@@ -259,13 +258,11 @@ impl From<TradesPage> for Trades {
     }
 }
 
-#[doc(hidden)]
 pub fn trade_cursor(key: TradeKey) -> String {
     format!("{}-{}", key.sequence, key.position)
 }
 
 /// The inverse of [`trade_cursor`].
-#[doc(hidden)]
 pub fn trade_key(cursor: &str) -> Result<TradeKey, &'static str> {
     match cursor.trim().split_once('-').map(|(sequence, position)| (sequence.parse(), position.parse())) {
         Some((Ok(sequence), Ok(position))) => Ok(TradeKey { sequence, position }),

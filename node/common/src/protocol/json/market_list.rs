@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::MarketSummary as ApiSummary,
     domain::{
-        catalogue::{BettingType, LadderType, MarketRow},
+        listing::catalogue::{BettingType, LadderType, MarketRow},
         types::{EventId, MarketId, MarketStatus, Minor},
     },
 };

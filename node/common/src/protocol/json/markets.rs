@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{MarketSummary as ApiSummary, MarketView, RunnerView},
     domain::{
-        catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
-        delay::DelayRules,
-        lines::LineResult,
-        options::NonRunners,
-        starting_price::Reconciliation,
+        listing::{
+            catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
+            options::NonRunners,
+        },
+        ordering::{delay::DelayRules, starting_price::Reconciliation},
+        trading::lines::LineResult,
         types::{
             EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
             RunnerId, WinFraction,
@@ -19,7 +20,6 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-#[doc(hidden)]
 pub use super::new_market::number_runners;
 use super::{
     catalogue::{MarketFlags, catalogue_fields},

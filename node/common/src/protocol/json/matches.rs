@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    events::Event,
+    listing::events::Event,
     matches::{Fixture, MatchMarket as ApiMarket, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
     types::{EventId, MarketId, MarketStatus, Minor, Reference, Refusal},
 };

@@ -42,7 +42,6 @@ pub mod acts;
 pub mod backup;
 pub mod batches;
 pub mod books;
-#[doc(hidden)]
 pub mod browse;
 pub mod cases;
 pub mod cash_out;
@@ -50,51 +49,37 @@ pub mod catalogue;
 pub mod changes;
 pub mod cleared;
 pub mod cluster;
-#[doc(hidden)]
 pub mod corrections;
 pub mod dev;
 pub mod encryption;
 pub mod events;
-#[doc(hidden)]
 pub mod factors;
-#[doc(hidden)]
 pub mod forecast;
-#[doc(hidden)]
 pub mod founding;
-#[doc(hidden)]
 pub mod lenient;
-#[doc(hidden)]
 pub mod lines;
 pub mod log;
-#[doc(hidden)]
 pub mod logins;
 pub mod market_data;
 mod market_list;
 pub mod markets;
-#[doc(hidden)]
 pub mod matches;
-#[doc(hidden)]
 pub mod members;
 pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
 pub mod payments;
-#[doc(hidden)]
 pub mod people;
 pub mod protection;
-#[doc(hidden)]
 pub mod sign_in;
-#[doc(hidden)]
 pub mod site;
 pub mod sportsbook;
-#[doc(hidden)]
 pub mod staff;
 pub mod starting_prices;
 pub mod stats;
 pub mod streams;
 pub mod tickets;
-#[doc(hidden)]
 pub mod time;
 
 /// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
@@ -165,13 +150,11 @@ pub struct ErrorDetail {
 
 /// The body of a `CURSOR_TRIMMED` response.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[doc(hidden)]
 pub struct TrimmedBody {
     pub error: TrimmedDetail,
 }
 
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[doc(hidden)]
 pub struct TrimmedDetail {
     #[serde(flatten)]
     pub detail: ErrorDetail,
@@ -188,7 +171,6 @@ pub fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 /// An enumeration's value as the API spells it.
-#[doc(hidden)]
 pub fn word(value: impl Serialize) -> String {
     String::from_utf8_lossy(&bytes(&value)).trim_matches('"').to_owned()
 }
@@ -281,7 +263,6 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-#[doc(hidden)]
 pub fn all<A, B: From<A>>(list: Vec<A>) -> Vec<B> {
     list.into_iter().map(Into::into).collect()
 }

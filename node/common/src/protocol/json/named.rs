@@ -1,7 +1,7 @@
 //! Named OpenAPI schemas for bounded scalars and enumerations, so that generated clients get one type for each. The
 //! bounds are those that the exchange enforces.
 
-use stakehold_actors::domain::{ladder::Tick, types};
+use stakehold_actors::domain::{trading::ladder::Tick, types};
 use utoipa::{
     PartialSchema, ToSchema,
     openapi::{

@@ -7,8 +7,10 @@ use serde::{
     de::{DeserializeOwned, Error as _},
 };
 use stakehold_actors::domain::{
-    catalogue::{BettingType, Catalogue, LadderType, RunnerCatalogue},
-    options::{MarketOptions, NonRunners},
+    listing::{
+        catalogue::{BettingType, Catalogue, LadderType, RunnerCatalogue},
+        options::{MarketOptions, NonRunners},
+    },
     types::{EventId, MarketDefinition, Minor, Reference, RunnerDefinition, RunnerId},
 };
 use utoipa::ToSchema;

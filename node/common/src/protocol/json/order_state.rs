@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill as ApiFill, OrderRefs},
+    ordering::order_details::{
+        BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill as ApiFill, OrderRefs,
+    },
     types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, RunnerId, Side},
 };
 use utoipa::ToSchema;
@@ -121,7 +123,6 @@ impl Order {
         Self { account: Some(account), ..Self::new(OrderFacts { refs, lapse_reason, ..OrderFacts::default() }, view) }
     }
 
-    #[doc(hidden)]
     pub fn new(facts: OrderFacts, view: OrderView) -> Self {
         Self {
             order: view.order,

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{NewOrder, PlaceReport, Request},
     domain::{
-        order_details::OrderRefs,
+        ordering::order_details::OrderRefs,
         types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal, RunnerId, Side},
     },
 };
@@ -139,7 +139,6 @@ pub struct Place {
 
 impl Place {
     /// The request, and whether it is a batch. Fails as [`Self::orders`] does.
-    #[doc(hidden)]
     pub fn into_request(
         self,
         account: AccountId,

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    paging::Paged,
-    payments::{Currency, Flow, PaymentKey, PaymentNumber, PaymentStatus, PaymentView, Provider},
+    containers::paging::Paged,
+    money::payments::{Currency, Flow, PaymentKey, PaymentNumber, PaymentStatus, PaymentView, Provider},
     types::{Minor, Reference},
 };
 use utoipa::ToSchema;
@@ -103,12 +103,10 @@ impl From<Paged<PaymentView, PaymentKey>> for Payments {
     }
 }
 
-#[doc(hidden)]
 pub fn cursor((created, number): PaymentKey) -> String {
     format!("{created}.{number}")
 }
 
-#[doc(hidden)]
 pub fn parse_cursor(text: &str) -> Result<PaymentKey, &'static str> {
     let key = |(created, number): (&str, &str)| Some((created.parse().ok()?, PaymentNumber(number.parse().ok()?)));
     text.trim().split_once('.').and_then(key).ok_or("it is not the `next` of a page of payments")
@@ -116,7 +114,6 @@ pub fn parse_cursor(text: &str) -> Result<PaymentKey, &'static str> {
 
 /// The cluster's only currency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[doc(hidden)]
 pub struct ClusterCurrency {
     /// An ISO 4217 code.
     pub currency: String,
@@ -146,7 +143,6 @@ pub struct PaymentProviders {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct ClaimWithdrawal {
     /// Lets the same caller repeat the claim after a lost answer. Without it, a second claim is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]

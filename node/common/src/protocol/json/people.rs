@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    person::{self, Gate, Identity},
+    oversight::person::{self, Gate, Identity},
     types::Side,
 };
 use utoipa::ToSchema;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use stakehold_actors::domain::{
+use stakehold_actors::domain::oversight::{
     admin::Role,
     login::{FactorKind, Scope},
 };

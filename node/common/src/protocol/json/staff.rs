@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    admin::{self, Policy as ApiPolicy, Role, StaffView},
+    oversight::admin::{self, Policy as ApiPolicy, Role, StaffView},
     types::Minor,
 };
 use utoipa::ToSchema;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices as ApiPrices},
+    ordering::starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices as ApiPrices},
     types::{MarketId, Minor, RunnerId},
 };
 use utoipa::ToSchema;

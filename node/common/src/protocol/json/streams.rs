@@ -1,7 +1,7 @@
 //! The items of streams other than [journal records](super::events), and stream tickets.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::{api::MarketDelta, domain::catalogue::MarketState};
+use stakehold_actors::{api::MarketDelta, domain::listing::catalogue::MarketState};
 use utoipa::ToSchema;
 
 use super::{

@@ -255,7 +255,6 @@ impl From<TicketLeg> for sportsbook::Leg {
 
 impl LegOutcome {
     /// On a line, a denominator of 2 is no dead heat: half of the leg is decided, and the other half is returned.
-    #[doc(hidden)]
     pub fn of(runner: RunnerId, result: LegResult) -> Self {
         let known = Self::from(result);
         let is_half_won = known.outcome == LegWord::DeadHeat && runner != runner.selection();

@@ -110,13 +110,11 @@ impl Checkpoint {
         self.signatures.iter().skip(1).map(Signature::name)
     }
 
-    #[doc(hidden)]
     pub fn has_signature_of(&self, key: &VerifierKey) -> bool {
         self.signatures.iter().any(|signature| is_by(signature, key))
     }
 
     /// Origin, size, root and the log's signature, separated by spaces.
-    #[doc(hidden)]
     pub fn on_one_line(&self) -> String {
         let signed = self.signatures.iter().find(|signature| signature.name() == self.origin.name).map(line);
         let signature = signed.as_deref().and_then(|line| line.split_whitespace().next_back());

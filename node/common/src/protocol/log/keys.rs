@@ -11,7 +11,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use stakehold_raft::seam::Entropy;
 
-use crate::{identity::key_file::plain_text, sys::files};
+use crate::sys::{files, text};
 
 const PRIVATE: &str = "PRIVATE+KEY+";
 const NAME_BYTES_MAX: usize = 200;
@@ -106,7 +106,7 @@ impl SigningKey {
             let (name, id, seed) = split(text, kind)?;
             Some(Self::new(name, kind, seed)).filter(|key| key.verifier.id == id).ok_or(MISTYPED)
         };
-        parse(&plain_text(&bytes)).map_err(|why| format!("The key file {shown} {why}."))
+        parse(&text::decode(&bytes)).map_err(|why| format!("The key file {shown} {why}."))
     }
 
     /// Writes a new owner-only file.
@@ -149,7 +149,6 @@ pub fn check_name(text: &str) -> Result<String, String> {
     Err(format!("a name has 1 to {NAME_BYTES_MAX} ASCII letters, digits and ./-_: such as example.org/ledger"))
 }
 
-#[doc(hidden)]
 pub fn random_bytes(entropy: &dyn Entropy) -> [u8; 32] {
     let words = [(); 4].map(|()| entropy.next_u64().to_le_bytes());
     words.as_flattened().try_into().expect("four words have 32 bytes")
@@ -158,7 +157,7 @@ pub fn random_bytes(entropy: &dyn Entropy) -> [u8; 32] {
 const MISTYPED: &str = "does not fit its own key id; copy it again";
 
 fn unquoted(text: &str) -> &str {
-    text.trim_matches(|c: char| c.is_whitespace() || ['"', '\'', '\u{feff}'].contains(&c))
+    text::trim(text).trim_matches(|c: char| c.is_whitespace() || ['"', '\''].contains(&c))
 }
 
 fn typed(kind: KeyKind, key: &[u8; 32]) -> Vec<u8> {

@@ -11,8 +11,8 @@ use std::fmt;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
 use stakehold_actors::domain::{
-    ledger::Account,
-    ledger_log::SaltSecret,
+    money::ledger::Account,
+    oversight::ledger_log::SaltSecret,
     records::{Fill, Record},
     types::{OrderView, Side},
 };
@@ -41,7 +41,6 @@ pub fn render(secret: &SaltSecret, position: Position, stored: &[u8]) -> Result<
 }
 
 /// As [`render`], but replaces the contents of `leaf`.
-#[doc(hidden)]
 pub fn render_into(
     leaf: &mut Vec<u8>,
     secret: &SaltSecret,
@@ -191,7 +190,6 @@ fn kind(record: &Record) -> &'static str {
     }
 }
 
-#[doc(hidden)]
 pub fn side_name(side: Side) -> &'static str {
     match side {
         Side::Back => "back",

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider},
+    money::payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider},
     types::Minor,
 };
 

@@ -14,13 +14,13 @@ use hyper::HeaderMap;
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, OrdersPage, Principal, Request, Response},
     domain::{
-        catalogue::MarketState,
-        cleared::{ClearedKey, ClearedMarket},
-        events::Event,
-        market_data::DepthView,
-        order_details::OrderDetail,
-        paging::{PAGE_MAX, Paged, ROWS_MAX},
-        starting_price::RunnerSp,
+        containers::paging::{PAGE_MAX, Paged, ROWS_MAX},
+        listing::{catalogue::MarketState, events::Event},
+        ordering::{order_details::OrderDetail, starting_price::RunnerSp},
+        reads::{
+            cleared::{ClearedKey, ClearedMarket},
+            market_data::DepthView,
+        },
         types::{AccountId, EventId, MarketId, Minor, OrderId, Refusal},
     },
 };

@@ -28,7 +28,7 @@ use crate::{
         service::upload::{Purpose, Sender},
     },
     protocol::json,
-    sys::threads::hop,
+    sys::{text, threads::hop},
 };
 
 /// Requests that were not admitted share one part of the budget for responses. No account can have this number.
@@ -124,7 +124,7 @@ impl Endpoint {
         let busy = || Fault::new(Code::ServiceBusy, "Too many request bodies are in memory; try again shortly.");
         let _expanded = expanded.map(|bytes| api.uploads.reserve(sender, bytes).ok_or_else(busy)).transpose()?;
         let text = str::from_utf8(&plain).map_err(|_| Fault::new(Code::NotJson, "The body is not UTF-8 text."))?;
-        let text = text.trim_start_matches('\u{feff}').trim();
+        let text = text::trim(text);
         let bytes = match self {
             Self::Rpc(service) => rpc::answer(api, &mut call, service, text, id).await?,
             Self::Rest(operation) => {

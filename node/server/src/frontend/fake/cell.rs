@@ -3,11 +3,13 @@
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{AdminOutcome, AdminRequest, Attributed, HOME},
         cell::Cell,
         command::{Command, Verdict},
         format,
-        login::{LoginOutcome, LoginRequest},
+        oversight::{
+            admin::{AdminOutcome, AdminRequest, Attributed, HOME},
+            login::{LoginOutcome, LoginRequest},
+        },
     },
 };
 use stakehold_raft::{Cells, Machine as _, Out};

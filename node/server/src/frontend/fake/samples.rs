@@ -3,21 +3,27 @@
 use stakehold_actors::{
     api::{Details, Response, payments::PaymentRequest},
     domain::{
-        browse::{Browsed, Found, Group, Place},
-        cash_out::{CashedOut, Hedge, Quote},
-        catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
-        cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
-        events::{Category, Event},
-        market_data::{
-            Candle, DepthView, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
+        containers::paging::Paged,
+        listing::{
+            browse::{Browsed, Found, Group, Place},
+            catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
+            events::{Category, Event},
+            options::NonRunners,
         },
         matches::{MatchMarket, MatchView, RuleKind, Scoreboard},
-        options::NonRunners,
-        order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
-        paging::Paged,
-        payments::{Currency, Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView, Provider},
-        protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
-        starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
+        money::payments::{Currency, Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView, Provider},
+        ordering::{
+            cash_out::{CashedOut, Hedge, Quote},
+            order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
+            starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
+        },
+        oversight::protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
+        reads::{
+            cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
+            market_data::{
+                Candle, DepthView, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
+            },
+        },
         types::{AccountId, EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
     },
 };

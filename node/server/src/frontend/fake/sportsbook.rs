@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::sportsbook::{BookRequest, BookResponse},
     domain::{
-        paging::Paged,
+        containers::paging::Paged,
         sportsbook::{
             Derivation, EachWay, HouseTerms, HouseTotals, Leg, LegResult, OddsSource, OddsView, Offer, OfferView,
             RunnerRisk, Ticket, TicketId, TicketStatus, Withheld,

@@ -7,7 +7,7 @@ pub(super) fn metrics_format(accept: &str) -> Format {
     let first_of = |ranges: [&str; 3]| ranges.iter().find_map(|range| quality(accept, range)).unwrap_or(0.0);
     let open = first_of(["application/openmetrics-text", "application/*", "*/*"]);
     let text = first_of(["text/plain", "text/*", "*/*"]);
-    if text > open { Format::Text { deprecated: open > 0.0 } } else { Format::OpenMetrics }
+    if text > open { Format::Text } else { Format::OpenMetrics }
 }
 
 /// The highest `q` that the header gives this media range.

@@ -9,8 +9,8 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        corrections::{Correction, CorrectionId, Fix},
-        paging::ROWS_MAX,
+        containers::paging::ROWS_MAX,
+        oversight::corrections::{Correction, CorrectionId, Fix},
         sportsbook::TicketId,
         types::{AccountId, MarketId, OrderView, RunnerId, Side},
     },

@@ -3,9 +3,11 @@
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{ActQuery, AdminCommand, ApprovalId, Deed, Roles, StaffId},
-        login::{Holder, Scope},
-        paging::PAGE_MAX,
+        containers::paging::PAGE_MAX,
+        oversight::{
+            admin::{ActQuery, AdminCommand, ApprovalId, Deed, Roles, StaffId},
+            login::{Holder, Scope},
+        },
         types::{AccountId, MarketId},
     },
 };

@@ -18,7 +18,7 @@ use hyper::{
 use stakehold_actors::{
     api::{self, Principal},
     domain::{
-        login::Holder,
+        oversight::login::Holder,
         types::{AccountId, Reference},
     },
     shell::bet_delay,
@@ -33,7 +33,6 @@ use super::{
     cors::Cors,
     idempotency,
     input::{Input, Query},
-    query::unescape,
     reply::{authenticated, bearer, wrong_method},
     request_id::{Identity, REQUEST_ID},
     rights,
@@ -223,7 +222,7 @@ fn reason(who: Principal, headers: &HeaderMap) -> Result<Option<String>, Problem
     }
     let Some(value) = headers.get(REASON) else { return Ok(None) };
     let text = str::from_utf8(value.as_bytes()).map_err(|_| Problem::invalid("Encode `Stakehold-Reason` as UTF-8."))?;
-    Ok(Some(unescape(&text.replace('+', "%2B")).as_deref().unwrap_or(text).trim().into()))
+    Ok(Some(percent_encoding::percent_decode_str(text).decode_utf8().as_deref().unwrap_or(text).trim().into()))
 }
 
 /// The request's idempotency key, if it has one.

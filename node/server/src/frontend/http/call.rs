@@ -7,7 +7,7 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
-        admin::ApprovalId,
+        oversight::admin::ApprovalId,
         types::{MarketId, Reference, Refusal},
     },
 };

@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        cases::{CaseId, CaseQuery, PAGE_MAX},
+        oversight::cases::{CaseId, CaseQuery, PAGE_MAX},
         types::AccountId,
     },
 };

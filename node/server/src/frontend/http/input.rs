@@ -5,16 +5,18 @@ use serde_json::value::RawValue;
 use stakehold_actors::{
     api::Principal,
     domain::{
-        admin::StaffId,
-        login::Holder,
+        oversight::{admin::StaffId, login::Holder},
         types::{AccountId, EventId, MarketId, OrderId, Reference},
     },
 };
 
 pub use super::query::Query;
-use crate::protocol::{
-    json::lenient::{Dialect, Lenient},
-    problem::Problem,
+use crate::{
+    protocol::{
+        json::lenient::{Dialect, Lenient},
+        problem::Problem,
+    },
+    sys::text,
 };
 
 /// Stands for the caller in an account's path, and names that parameter until [`Input::resolve_me`].
@@ -111,23 +113,13 @@ impl Input<'_> {
 
     /// The body as JSON; no body counts as an empty object.
     pub fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(self.body);
-        let body = if self.body.is_empty() { b"{}" } else { body };
-        // `serde_json` would also read a struct from an array, by position.
-        if body.trim_ascii_start().starts_with(b"{")
-            && let Ok(value) = serde_json::from_slice(body)
-        {
-            return Ok(value);
-        }
-        read_leniently(body).map_err(Problem::invalid)
+        read(if self.body.is_empty() { b"{}" } else { self.body }).map_err(Problem::invalid)
     }
 }
 
-/// The slow path: accepts other spellings, and tracks the path for its error message.
-fn read_leniently<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
-    // UTF-16 without a byte order mark can be valid UTF-8, with a zero in its first character.
-    let text = str::from_utf8(body).ok().filter(|_| !body.iter().take(2).any(|byte| *byte == 0));
-    let mut reader = serde_json::Deserializer::from_str(text.ok_or("The body is not valid JSON: encode it as UTF-8.")?);
+fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
+    let body = str::from_utf8(body).map_err(|_| "The body is not valid JSON: encode it as UTF-8.")?;
+    let mut reader = serde_json::Deserializer::from_str(text::trim(body));
     let value =
         <&RawValue>::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
     reader.end().map_err(|_| "The body has something after its JSON object; send one object.")?;

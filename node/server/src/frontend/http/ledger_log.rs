@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::{admin::AdminCommand, types::Refusal},
+    domain::{oversight::admin::AdminCommand, types::Refusal},
 };
 use stakehold_raft::CellId;
 

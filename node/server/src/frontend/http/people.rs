@@ -2,7 +2,12 @@
 
 use stakehold_actors::{
     api::{ApiError, Request, Response, payments::PaymentRequest},
-    domain::{admin::AdminCommand, login::Holder, paging::ROWS_MAX, payments::PaymentQuery, types::AccountId},
+    domain::{
+        containers::paging::ROWS_MAX,
+        money::payments::PaymentQuery,
+        oversight::{admin::AdminCommand, login::Holder},
+        types::AccountId,
+    },
 };
 
 use super::{activity, call, input::Input, reply::Reply, routes::site::PersonRoute};

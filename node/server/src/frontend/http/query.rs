@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 
-use stakehold_actors::domain::filters::TimeRange;
+use percent_encoding::percent_decode_str;
+use stakehold_actors::domain::listing::filters::TimeRange;
 
 use crate::protocol::{json::time, problem::Problem};
 
@@ -105,8 +106,7 @@ impl<'a> Query<'a> {
             if bytes > bytes_max(name) {
                 return Err(format!("has more than {} bytes", bytes_max(name)));
             }
-            // Of repeated numbers and flags the first counts, which released clients may rely on.
-            if index > 0 && matches!(kind, Kind::Text | Kind::Time) {
+            if index > 0 && kind != Kind::List {
                 return Err("is given twice".into());
             }
             kind.check(name, &value)?;
@@ -120,7 +120,7 @@ impl<'a> Query<'a> {
     }
 
     fn values(self, name: &str) -> impl Iterator<Item = Option<String>> {
-        self.pairs().filter(move |(key, _)| *key == name).map(|(_, value)| decode(value))
+        self.pairs().filter(move |(key, _)| *key == name).map(|(_, value)| Some(unescape(value)?.trim().to_owned()))
     }
 
     pub fn is_empty(self) -> bool {
@@ -190,23 +190,9 @@ fn misfit(name: &str, why: impl Display) -> Problem {
     invalid(name, &format!("does not fit: {why}"))
 }
 
-/// Decodes `+` and percent escapes, and trims the result.
-fn decode(value: &str) -> Option<String> {
-    Some(unescape(value)?.trim().to_owned())
-}
-
-/// `None` if an escape is malformed or the result is not UTF-8.
+/// Decodes `+` and percent escapes. `None` if the result is not UTF-8.
 pub(in crate::frontend) fn unescape(value: &str) -> Option<String> {
-    let (mut bytes, mut decoded) = (value.bytes(), Vec::with_capacity(value.len()));
-    while let Some(byte) = bytes.next() {
-        let mut digit = || char::from(bytes.next()?).to_digit(16);
-        decoded.push(match byte {
-            b'+' => b' ',
-            b'%' => u8::try_from(digit()? * 16 + digit()?).ok()?,
-            _ => byte,
-        });
-    }
-    String::from_utf8(decoded).ok()
+    Some(percent_decode_str(&value.replace('+', " ")).decode_utf8().ok()?.into_owned())
 }
 
 #[cfg(test)]

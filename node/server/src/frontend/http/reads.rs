@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{ApiError, Details, OrdersPage, Request, Response},
     domain::{
-        filters::MarketFilter,
-        market_data::DepthView,
+        listing::filters::MarketFilter,
+        reads::market_data::DepthView,
         types::{AccountId, EventId, MarketId, OrderId, OrderView, Refusal},
     },
 };
@@ -68,7 +68,7 @@ async fn encode_orders(orders: Vec<OrderView>, mut details: Details) -> Vec<u8> 
     body
 }
 
-/// Without parameters, the list is unpaged and comes from the request that nodes of every release know.
+/// Without parameters, the list is unpaged.
 pub(super) async fn list_markets(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
     if !input.query.is_empty() {
         return Ok(reply(context.call(market_search(input.query)?).await?.0));

@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{ApiError, Principal},
-    domain::admin::{Role, Roles},
+    domain::oversight::admin::{Role, Roles},
 };
 
 use super::routes::{Access, Act, LogRoute, MemberRoute, PaymentRoute, Route, Special};

@@ -3,10 +3,8 @@
 use hyper::StatusCode;
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use stakehold_actors::domain::{
-    browse::Browse,
-    login::UserName,
-    person::Details,
-    protection::Period,
+    listing::browse::Browse,
+    oversight::{login::UserName, person::Details, protection::Period},
     types::{EventId, Minor},
 };
 use unicode_normalization::UnicodeNormalization;

@@ -24,7 +24,7 @@ impl<B: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static> RequestBody fo
 #[derive(Default)]
 pub(in crate::frontend) struct Upload<'a> {
     /// The body of a single bet fits inline.
-    pub bytes: SmallVec<[u8; 192]>,
+    pub bytes: SmallVec<u8, 192>,
     reservation: Option<Reservation<'a>>,
 }
 
@@ -70,7 +70,7 @@ impl Uploads {
             drop(upload.reservation.take());
             upload.reservation = Some(self.reserve(sender, size).ok_or_else(|| Problem::busy(100))?);
             // Copy, because even a one-byte slice would pin its whole read buffer.
-            upload.bytes.extend_from_slice(&part);
+            upload.bytes.extend_from_slice_copy(&part);
         }
         Ok(upload)
     }

@@ -5,7 +5,6 @@
 //! stops reading, the task stops reading too. Calls in flight still complete and release their slots, and the
 //! connection is closed after a timeout.
 
-mod legacy;
 mod topic;
 
 use std::{
@@ -335,19 +334,13 @@ impl<'a> Session<'a> {
 }
 
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
-    let may_be_old = !detailed && legacy::is_in_first_release(&request);
     let checked_call = async {
         if request.is_read() {
             context.begin_read()?;
         }
         context.call(request).await
     };
-    let mut outcome = api.metered(None, std::pin::pin!(checked_call)).await.map_err(wire_error);
-    legacy::use_released_refusals(outcome.as_mut().map(|(response, _)| response));
-    if may_be_old {
-        let plain = stakehold_actors::api::for_first_release(outcome.map(|(response, _)| response));
-        outcome = plain.map(|response| (response, Default::default()));
-    }
+    let outcome = api.metered(None, std::pin::pin!(checked_call)).await.map_err(wire_error);
     let who = context.principal();
     let outcome = outcome.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
     api.metrics.called(outcome.is_ok());
@@ -381,9 +374,9 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::DelayRules(_)
         | Response::Match(_)
         | Response::Protection(_)
-        | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
+        | Response::Trades(_) => postcard::serialized_size(response).unwrap_or(0),
         Response::Sportsbook(list) if matches!(**list, BookResponse::Tickets(_) | BookResponse::AllOdds(_)) => {
-            postcard::experimental::serialized_size(response).unwrap_or(0)
+            postcard::serialized_size(response).unwrap_or(0)
         }
         _ => 0,
     }

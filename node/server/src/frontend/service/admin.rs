@@ -1,5 +1,5 @@
 //! Staff, policy, approvals, acts and restrictions for front ends. Each method checks the caller's role.
-//! [`stakehold_actors::domain::admin`] has the rules.
+//! [`stakehold_actors::domain::oversight::admin`] has the rules.
 
 use std::{cmp::Reverse, sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -7,11 +7,13 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{ApiError, Principal, Request},
     domain::{
-        admin::{
-            Act, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, ApprovalId, Decision,
-            Deed, HOME, Policy, Role, Roles, Staff, StaffId, StaffView,
+        oversight::{
+            admin::{
+                Act, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, ApprovalId,
+                Decision, Deed, HOME, Policy, Role, Roles, Staff, StaffId, StaffView,
+            },
+            login::{Asker, Digest, Holder, UserName},
         },
-        login::{Asker, Digest, Holder, UserName},
         types::Refusal,
     },
     shell::permitted,

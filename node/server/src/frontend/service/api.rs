@@ -11,12 +11,12 @@ use std::{
 
 use futures::future::BoxFuture;
 use hyper::header::HeaderValue;
-use stakehold_actors::{api::payments::PaymentRequest, domain::payments::Flow};
+use stakehold_actors::{api::payments::PaymentRequest, domain::money::payments::Flow};
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
     domain::{
         format::CATALOGUE,
-        protection::ProtectionChange::{Exclude, TimeOut},
+        oversight::protection::ProtectionChange::{Exclude, TimeOut},
     },
     shell::permitted,
 };
@@ -278,20 +278,10 @@ impl Api {
         request_id: u64,
         request: api::Request,
     ) -> Result<api::Response, ApiError> {
-        self.call_detailed(who, request_id, request).await.map(|(response, _)| response)
+        self.call_because(who, request_id, request, "").await.map(|(response, _)| response)
     }
 
-    /// As [`Api::call`], with the response's details.
-    pub(super) async fn call_detailed(
-        &self,
-        who: Principal,
-        request_id: u64,
-        request: api::Request,
-    ) -> Result<(api::Response, Details), ApiError> {
-        self.call_because(who, request_id, request, "").await
-    }
-
-    /// As [`Api::call_detailed`], with a reason for the record of acts.
+    /// As [`Api::call`], with a reason for the record of acts, and with the response's details.
     pub(super) async fn call_because(
         &self,
         who: Principal,
@@ -318,11 +308,10 @@ impl Api {
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
             Some(effort) => {
-                let send = move |request| self.backend.call_detailed(call_of(request));
+                let send = move |request| self.backend.call(call_of(request), reason);
                 Box::pin(self.on_credit(effort, request, send))
             }
-            None if reason.is_empty() => self.backend.call_detailed(call_of(request)),
-            None => self.backend.call_because(call_of(request), reason),
+            None => self.backend.call(call_of(request), reason),
         };
         let outcome = tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown));
         if let (Some((account, amount)), Ok(_) | Err(ApiError::ApprovalRequired { .. } | ApiError::Unknown)) =

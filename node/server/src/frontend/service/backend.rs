@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _, future::BoxFuture, stream::BoxStream};
+use futures::{future::BoxFuture, stream::BoxStream};
 use stakehold_actors::{
     api::{
         ApiError, BookView, Call, Details, MarketDelta, Principal, Response,
@@ -11,9 +11,11 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
-        admin::{AdminOutcome, AdminRequest},
-        catalogue::MarketState,
-        login::{LoginOutcome, LoginRequest},
+        listing::catalogue::MarketState,
+        oversight::{
+            admin::{AdminOutcome, AdminRequest},
+            login::{LoginOutcome, LoginRequest},
+        },
         sportsbook::HouseTotals,
         types::MarketId,
     },
@@ -26,47 +28,14 @@ use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topol
 /// which combine several of Raft's states and are read on the working thread.
 pub trait Backend: Send + Sync + 'static {
     /// Routes a call to the cell's leader. Resolves by the call's `good_until` plus the market's bet delay.
-    ///
-    /// | request | response |
-    /// |---|---|
-    /// | `CreateAccount`, `GetAccount` | `Account` |
-    /// | `SetAccountCap`, `SetAccountDiscount` | `Account` or `Done` |
-    /// | `Deposit`, `Withdraw` | `Wallet` |
-    /// | `Statement` | `Statement` |
-    /// | `Heartbeat` | `Done` |
-    /// | `CreateMarket`, `CreateMarketWith`, `GetMarket` | `Market` |
-    /// | `OpenMarket`, `SuspendMarket`, `TurnInPlay` | `Market` or `Done` |
-    /// | `Settle`, `Resettle`, `Finalise`, `RemoveRunner` | `Market` or `Done` |
-    /// | `ListMarkets` / `Book` / `ListOrders` | `Markets` / `Book` / `Orders` |
-    /// | `Place` | `Placed` |
-    /// | `Cancel`, `CancelAll` | `Cancelled` |
-    /// | `Replace`, `SetPersistence` | `Order` |
-    /// | `Status` / `Audit` / `ListAccounts` | `Status` / `Audit` / `Accounts` |
-    fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>>;
+    /// `reason` is for the record of acts, and may be empty.
+    fn call(&self, call: Call, reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>>;
 
-    /// As [`call`](Self::call), with the response's details.
-    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
-        Box::pin(self.call(call).map_ok(|response| (response, Details::default())))
-    }
-
-    /// As [`call_detailed`](Self::call_detailed), with a reason for the record of acts.
-    fn call_because(&self, call: Call, _reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
-        self.call_detailed(call)
-    }
-
-    /// A market's current book and all later changes.
+    /// A market's current book and definition, and all later changes.
     ///
     /// # Errors
     /// `UNKNOWN_MARKET`, or `Unavailable` if no replica of the market is reachable.
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>>;
-
-    /// As [`feed`](Self::feed), with the market's definitions.
-    fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
-        Box::pin(self.feed(market).map_ok(|MarketFeed { image, deltas }| DetailedFeed {
-            image: (image, None),
-            deltas: deltas.map_ok(|delta| (delta, None)).boxed(),
-        }))
-    }
 
     /// The cells' journals, if this backend keeps any.
     fn journal(&self) -> Option<Arc<dyn JournalSource>> {
@@ -134,19 +103,16 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// In each local cell, the feeds' heartbeats that are armed and the number of expiries so far.
-    #[doc(hidden)]
     fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
         Vec::new()
     }
 
     /// In each local cell, the corrections so far and the debts that hold gains.
-    #[doc(hidden)]
     fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
         Vec::new()
     }
 
     /// The identities that wait for a decision in each local cell.
-    #[doc(hidden)]
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         Vec::new()
     }
@@ -229,22 +195,10 @@ pub struct ClusterInfo {
 /// An image or delta, and the definition that comes with it.
 pub type Defined<T> = (T, Option<Arc<MarketState>>);
 
-/// The successor of [`MarketFeed`].
-pub struct DetailedFeed {
-    pub image: Defined<BookView>,
-    pub deltas: BoxStream<'static, Result<Defined<MarketDelta>, Lagged>>,
-}
-
-impl std::fmt::Debug for DetailedFeed {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("DetailedFeed").field("image", &self.image).finish_non_exhaustive()
-    }
-}
-
 /// A book image and the deltas after it. Sequence numbers continue from the image's without gaps.
 pub struct MarketFeed {
-    pub image: BookView,
-    pub deltas: BoxStream<'static, Result<MarketDelta, Lagged>>,
+    pub image: Defined<BookView>,
+    pub deltas: BoxStream<'static, Result<Defined<MarketDelta>, Lagged>>,
 }
 
 impl std::fmt::Debug for MarketFeed {

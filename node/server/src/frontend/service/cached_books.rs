@@ -11,7 +11,7 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, BookView},
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
 };
 use tokio::time::Instant;
 

@@ -1,12 +1,14 @@
-//! Cases for front ends. Each method checks the caller's role. [`stakehold_actors::domain::cases`] has the rules.
+//! Cases for front ends. Each method checks the caller's role. [`stakehold_actors::domain::oversight::cases`] has the rules.
 
 use std::cmp::Reverse;
 
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
-        cases::{Case, CaseId, CaseQuery, Finding, Review},
+        oversight::{
+            admin::{AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
+            cases::{Case, CaseId, CaseQuery, Finding, Review},
+        },
         types::Refusal,
     },
 };

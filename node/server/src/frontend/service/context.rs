@@ -5,10 +5,12 @@ use std::net::IpAddr;
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, Kind, Principal, Request, Response, payments::PaymentRequest},
     domain::{
-        admin::{Deed, Roles, validate_reason},
-        catalogue::MarketRow,
-        login::{Holder, Scope},
-        paging::ROWS_MAX,
+        containers::paging::ROWS_MAX,
+        listing::catalogue::MarketRow,
+        oversight::{
+            admin::{Deed, Roles, validate_reason},
+            login::{Holder, Scope},
+        },
         types::{AccountId, MarketId},
     },
     shell::{is_harmless, permitted},
@@ -283,7 +285,7 @@ impl<'a> RequestContext<'a> {
         self.charge(1)?;
         let key = self.api.backend.ensure_ticket_key().await?;
         let expires = self.api.clock.now_ms() + ticket::LIFETIME_MS;
-        let credential = postcard::to_stdvec(&self.caller.credential).expect("plain data");
+        let credential = postcard::to_vec(&self.caller.credential).expect("plain data");
         Ok((ticket::sign(&key, &credential, expires), expires))
     }
 

@@ -1,12 +1,14 @@
-//! Corrections for front ends. [`stakehold_actors::domain::corrections`] has the rules.
+//! Corrections for front ends. [`stakehold_actors::domain::oversight::corrections`] has the rules.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
-        corrections::{Corrected, Correction, CorrectionId, Impact, LISTED_MAX},
+        oversight::{
+            admin::{AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
+            corrections::{Corrected, Correction, CorrectionId, Impact, LISTED_MAX},
+        },
         types::{AccountId, Minor, Refusal},
     },
 };

@@ -203,7 +203,7 @@ impl Api {
                 }
             }
             orders
-                .came_detailed(self.call_detailed(who, request_id, request).await?)
+                .came_detailed(self.call_because(who, request_id, request, "").await?)
                 .map_err(|_| ApiError::Unavailable)?;
         }
         let (orders, details) = orders.all_detailed();

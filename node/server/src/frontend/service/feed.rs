@@ -14,11 +14,11 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use stakehold_actors::{
     api::{ApiError, BookView, MarketDelta},
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
 };
 use tokio::{sync::watch, time::Instant};
 
-use super::backend::{Backend, Defined, DetailedFeed, Lagged};
+use super::backend::{Backend, Defined, Lagged, MarketFeed};
 use crate::protocol::book;
 
 /// How many changes a subscriber may lag behind, or resume across.
@@ -108,7 +108,7 @@ impl Feeds {
         if let Some(subscription) = join(&lock(&self.hubs)) {
             return Ok(subscription);
         }
-        let feed = self.backend.feed_detailed(market).await?;
+        let feed = self.backend.feed(market).await?;
         let mut hubs = lock(&self.hubs);
         // A concurrent subscriber may have created the hub meanwhile.
         Ok(join(&hubs).unwrap_or_else(|| {
@@ -129,7 +129,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: DetailedFeed) -> Arc<Hub> {
+fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: MarketFeed) -> Arc<Hub> {
     let (book, definition) = feed.image.clone();
     let state = State {
         book,
@@ -149,7 +149,7 @@ fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: DetailedFeed) -> Ar
 }
 
 /// Forwards the backend's deltas to the hub until the backend ends the feed.
-async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed, hub: &Hub) {
+async fn forward(backend: &dyn Backend, market: MarketId, mut feed: MarketFeed, hub: &Hub) {
     while let Some(next) = feed.deltas.next().await {
         let applied = match next {
             Ok(delta) => hub.apply(delta),
@@ -157,7 +157,7 @@ async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed
         };
         if !applied {
             lock(&hub.state).image_at = None;
-            let Ok(new) = backend.feed_detailed(market).await else { return };
+            let Ok(new) = backend.feed(market).await else { return };
             feed = new;
             let mut state = lock(&hub.state);
             (state.book, state.definition) = feed.image.clone();

@@ -8,7 +8,7 @@ use futures::{
 };
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
-    domain::{market_data::TradesQuery, types::MarketId},
+    domain::{reads::market_data::TradesQuery, types::MarketId},
 };
 
 use super::{

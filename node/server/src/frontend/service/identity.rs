@@ -8,9 +8,11 @@ use serde::Deserialize;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest},
-        login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, UserName},
-        person::{Details, Identity, Person, PersonAction},
+        oversight::{
+            admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest},
+            login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, UserName},
+            person::{Details, Identity, Person, PersonAction},
+        },
         types::{AccountId, Refusal},
     },
     shell::ACCOUNT_READERS,

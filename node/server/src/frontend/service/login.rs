@@ -1,4 +1,4 @@
-//! Logins and sessions for front ends. [`stakehold_actors::domain::login`] has the protocol and the stored state.
+//! Logins and sessions for front ends. [`stakehold_actors::domain::oversight::login`] has the protocol and the stored state.
 //!
 //! - [`attempts`]: the steps of logging in.
 //! - [`sessions`]: checks sessions and keys against a leased copy of that state.
@@ -28,10 +28,10 @@ mod turns;
 
 use std::sync::OnceLock;
 
-pub(crate) use stakehold_actors::domain::login::LoginView;
+pub(crate) use stakehold_actors::domain::oversight::login::LoginView;
 use stakehold_actors::{
     api::ApiError,
-    domain::login::{
+    domain::oversight::login::{
         Asker, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginRequest, NameKey, PasswordHash,
         UserName,
     },

@@ -8,8 +8,8 @@ use std::{
 
 use futures::future::BoxFuture;
 use stakehold_actors::domain::{
-    decimals::Decimals,
-    login::{LoginAction, UserName},
+    money::decimals::Decimals,
+    oversight::login::{LoginAction, UserName},
     types::{AccountId, Minor},
 };
 use tokio::sync::Semaphore;

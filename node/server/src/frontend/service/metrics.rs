@@ -459,9 +459,6 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
         }
         Ok(())
     })?;
-    to.by_cell("outbox_age_ms", "Deprecated: use stakehold_outbox_age_seconds", gauges, |cell| {
-        signed(cell.outbox_age_ms)
-    })?;
     to.by_cell("money_in_flight", "Minor units between cells", gauges, |cell| cell.in_flight)?;
     to.by_cell("conservation", "Sum of a cell's books; anything but 0 is a bug", gauges, |cell| cell.conservation)?;
     to.by_cell("owed", "Minor units that accounts owe", gauges, |cell| cell.owed)?;

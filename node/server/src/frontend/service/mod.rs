@@ -37,7 +37,6 @@ pub(super) mod cases;
 mod clients;
 mod context;
 pub(super) mod corrections;
-#[doc(hidden)]
 pub mod dev;
 mod effort;
 pub(crate) mod events;
@@ -48,7 +47,6 @@ pub(crate) mod founding;
 pub(crate) mod identity;
 pub(crate) mod ledger_log;
 pub mod limits;
-#[doc(hidden)]
 pub mod login;
 pub(crate) mod mail;
 pub(crate) mod membership;

@@ -20,9 +20,11 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
-        browse::{Browse, Browsed, Found},
-        filters::MarketFilter,
-        paging::{Paged, ROWS_MAX},
+        containers::paging::{Paged, ROWS_MAX},
+        listing::{
+            browse::{Browse, Browsed, Found},
+            filters::MarketFilter,
+        },
         types::{AccountId, EventId, MarketId, MarketStatus},
     },
 };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use stakehold_actors::{
     api::ApiError,
-    domain::{
+    domain::oversight::{
         admin::{
             AdminCommand, AdminOutcome, AdminQuery, AdminRequest, ApprovalId, HOME, Role, Roles, SERVICE_KEYS_MAX,
             ServiceKey, StaffId,

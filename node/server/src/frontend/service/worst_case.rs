@@ -11,7 +11,7 @@ use futures::future::try_join_all;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        admin::{AdminOutcome, AdminQuery, HOME},
+        oversight::admin::{AdminOutcome, AdminQuery, HOME},
         types::{AccountId, Minor},
     },
 };

@@ -7,8 +7,8 @@ use rustls_pki_types::CertificateDer;
 use stakehold_actors::{
     api::Principal,
     domain::{
-        admin::{Actor, Deed},
         cell::Cell,
+        oversight::admin::{Actor, Deed},
     },
     shell::Exchange,
 };

@@ -5,9 +5,11 @@ use std::{collections::BTreeMap, ops::Range};
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
-        catalogue::MarketRow,
-        filters::{MarketFilter, TimeRange},
-        paging::ROWS_MAX,
+        containers::paging::ROWS_MAX,
+        listing::{
+            catalogue::MarketRow,
+            filters::{MarketFilter, TimeRange},
+        },
         types::MarketStatus,
     },
 };
@@ -29,7 +31,7 @@ pub async fn events(store: &Store, times_ms: Range<u64>) -> Result<(Vec<Event>, 
         let request = Request::FindMarkets { filter: filter.clone(), after, limit: ROWS_MAX };
         let call =
             Call { principal: Principal::Operator, request_id: 0, good_until: exchange.usual_deadline(), request };
-        let Response::MarketRows(page) = exchange.call(call).await? else { return Err(ApiError::Unavailable) };
+        let (Response::MarketRows(page), _) = exchange.call(call, "").await? else { return Err(ApiError::Unavailable) };
         for event in page.items.into_iter().filter_map(|row| event(row, store.clock.now_ms())) {
             events.entry((minute_of(event.start_ms), event.event)).or_insert(event);
         }

@@ -89,7 +89,7 @@ pub trait Stored: Serialize + DeserializeOwned + Default {
 
     /// Writes the record if its version is `expect`. See [`MetaCommand::Put`].
     fn put(&self, key: i64, expect: Option<u64>) -> MetaCommand {
-        let value = postcard::to_stdvec(self).expect("plain data");
+        let value = postcard::to_vec(self).expect("plain data");
         MetaCommand::Put { space: Self::SPACE.into(), key: key.to_be_bytes().into(), value, expect }
     }
 

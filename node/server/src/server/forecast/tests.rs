@@ -220,7 +220,7 @@ fn a_full_calendar_takes_only_replacements() {
 #[test]
 fn the_stored_bytes_are_pinned() {
     fn bytes(record: impl Stored) -> Vec<u8> {
-        postcard::to_stdvec(&record).unwrap()
+        postcard::to_vec(&record).unwrap()
     }
     let load = Load { commands: 1, requests: 2, connections: 3 };
     assert_eq!(bytes(Report([(4, load)].into())), [1, 8, 1, 2, 3]);

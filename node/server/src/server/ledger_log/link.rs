@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use stakehold_actors::{
     api::{journal::JournalError, ledger_log::LogReplica},
-    domain::ledger_log::SaltSecret,
+    domain::oversight::ledger_log::SaltSecret,
     shell::Exchange,
 };
 use stakehold_raft::{

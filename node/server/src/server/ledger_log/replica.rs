@@ -11,7 +11,7 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, journal::JournalError},
-    domain::ledger_log::SaltSecret,
+    domain::oversight::ledger_log::SaltSecret,
 };
 use stakehold_raft::{
     CellId,

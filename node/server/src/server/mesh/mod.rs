@@ -36,7 +36,6 @@ use stakehold_raft::{
 };
 use tokio::sync::mpsc;
 
-#[doc(hidden)]
 pub use self::resolve::supports_family;
 pub(crate) use self::tls::ALPN_ADMISSION;
 pub use self::{

@@ -22,7 +22,7 @@ use crate::{
         founding::FoundingRecord,
         pki::{Authority, Credentials},
     },
-    sys::world::SystemEntropy,
+    sys::{text, world::SystemEntropy},
 };
 
 /// Time for a removed node to save the topology that says so.
@@ -50,7 +50,7 @@ pub(super) fn authority(
     now_ms: u64,
 ) -> Result<Option<Authority>, StartError> {
     let Some(path) = &config.ca_key else { return Ok(None) };
-    let authority = Authority::renew(founding.cluster, &String::from_utf8_lossy(&read(path)?), now_ms)?;
+    let authority = Authority::renew(founding.cluster, &text::decode(&read(path)?), now_ms)?;
     let trial = authority.issue(NodeId(0), &[], now_ms)?;
     Credentials::from_pem(&read(&config.tls.ca)?, trial.cert_pem.as_bytes(), trial.key_pem.as_bytes())?
         .check(NodeId(0), founding.cluster, now_ms)
@@ -94,7 +94,6 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
         ("payments.approve_above", config.payments.approve_above.0.to_string()),
         ("payments.instant_withdrawals", config.payments.instant_withdrawals.to_string()),
-        ("payments.staff_payouts", config.payments.staff_payouts.to_string()),
         ("payments.approve_unplayed", config.payments.approve_unplayed.to_string()),
         ("payments.timeout_ms", config.payments.timeout.as_millis().to_string()),
         ("tls.http", config.tls_http.to_string()),
@@ -115,7 +114,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("forecast.edge_connections", config.forecast.edge_connections.to_string()),
     ];
     let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
-    let all = settings.into_iter().chain(public.settings());
+    let staff_payouts = config.payments.staff_payouts.map(|on| ("payments.staff_payouts", on.to_string()));
+    let all = settings.into_iter().chain(staff_payouts).chain(public.settings());
     all.filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
 }
 

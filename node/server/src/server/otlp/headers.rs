@@ -19,7 +19,7 @@ fn parse(bytes: &[u8]) -> Result<HeaderMap, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(format!("it has more than {FILE_BYTES_MAX} bytes"));
     }
-    let text = crate::identity::key_file::plain_text(bytes);
+    let text = crate::sys::text::decode(bytes);
     if text.contains(char::REPLACEMENT_CHARACTER) {
         return Err("it is not UTF-8".into());
     }

@@ -15,15 +15,15 @@ use reqwest::{
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use stakehold_actors::{
-    domain::payments::{Provider, is_plain_id},
+    domain::money::payments::{Provider, is_plain_id},
     shell::payments::Error,
 };
 
 use crate::{
     config::payments::Endpoint,
-    identity::{key_file, pki},
+    identity::pki,
     protocol::payments::signature::WebhookKey,
-    sys::files,
+    sys::{files, text},
 };
 
 const RESPONSE_BYTES_MAX: usize = 8 << 20;
@@ -65,7 +65,7 @@ impl Connection {
         let wrong = |why: String| format!("{path}, which `{name}_secrets_file` names, {why}.");
         let text = files::read(&endpoint.secrets_file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
         let text = text.ok_or_else(|| wrong("does not exist".into()))?;
-        let (authorization, webhook_keys) = parse_secrets(provider, &key_file::plain_text(&text)).map_err(wrong)?;
+        let (authorization, webhook_keys) = parse_secrets(provider, &text::decode(&text)).map_err(wrong)?;
         let unusable = |error: anyhow::Error| format!("`{name}_url` cannot be used: {error:#}.");
         let url = Url::parse(url).map_err(|error| unusable(error.into()))?;
         // The HTTP client takes the process's default, which may be set already.
@@ -197,10 +197,7 @@ mod tests {
             parse_secrets(Provider::Generic, &format!("# new\napi_key=\"hidden\"\r\n{secret}{secret}")).unwrap();
         assert_eq!(keys.len(), 2);
         let saved = format!("\u{feff}# new\napi_key=hidden\n{secret}").replace('\n', "\r");
-        assert_eq!(
-            parse_secrets(Provider::Generic, &key_file::plain_text(saved.as_bytes())).unwrap().0,
-            "Bearer hidden"
-        );
+        assert_eq!(parse_secrets(Provider::Generic, &text::decode(saved.as_bytes())).unwrap().0, "Bearer hidden");
         for (text, says) in [
             (secret.to_owned(), "one `api_key`"),
             (format!("api_key = hidden\n{secret}{secret}{secret}"), "one or two"),

@@ -4,7 +4,7 @@ use reqwest::{Method, header::CONTENT_TYPE};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 use stakehold_actors::{
-    domain::payments::{PaymentView, Provider},
+    domain::money::payments::{PaymentView, Provider},
     shell::payments::{Answer, Client, Error, Listed, Seen},
 };
 

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use hyper::HeaderMap;
 use stakehold_actors::{
-    domain::{
+    domain::money::{
         decimals::Decimals,
         payments::{Currency, PaymentStatus, Provider, StaffTerms, Terms, is_plain_id},
     },
@@ -109,7 +109,8 @@ struct Service {
 }
 
 pub(super) fn staff_terms(config: &Config) -> Option<StaffTerms> {
-    let currency = Currency::new(&config.exchange_api.currency).filter(|_| config.payments.staff_payouts)?;
+    let currency =
+        Currency::new(&config.exchange_api.currency).filter(|_| config.payments.staff_payouts != Some(false))?;
     Some(StaffTerms { currency, approve_above: config.payments.approve_above })
 }
 

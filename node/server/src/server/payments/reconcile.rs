@@ -6,7 +6,7 @@ use std::{
 };
 
 use stakehold_actors::{
-    domain::{admin::HOME, cases::DAY_MS},
+    domain::oversight::{admin::HOME, cases::DAY_MS},
     shell::payments::Report,
 };
 use tokio::time::{Instant, sleep, timeout};

@@ -10,8 +10,10 @@ use serde::{
 use serde_json::Value;
 use stakehold_actors::{
     domain::{
-        decimals::Decimals,
-        payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
+        money::{
+            decimals::Decimals,
+            payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
+        },
         types::Minor,
     },
     shell::payments::{Answer, Client, Error, Listed, Seen},

@@ -45,14 +45,12 @@ pub async fn run(session: &Session<'_>, args: BookArgs) -> Result<Output, Client
     };
     let parameters = [
         with_virtual.then(|| "virtual=true".into()),
-        // Nodes of the first release take no `depth`.
-        depth.filter(|_| with_virtual).map(|depth| format!("depth={depth}")),
+        depth.map(|depth| format!("depth={depth}")),
         cached.then(|| "cached=true".into()),
     ];
     let query = parameters.into_iter().flatten().collect::<Vec<String>>().join("&");
     let path = format!("/v1/markets/{market}/book{}{query}", if query.is_empty() { "" } else { "?" });
-    let mut book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
-    book.truncate(depth.unwrap_or(usize::MAX));
+    let book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
     Ok(Output::with_body(table(view.as_ref(), &book, depth.unwrap_or(3)), &book))
 }
 

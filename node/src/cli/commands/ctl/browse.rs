@@ -4,7 +4,7 @@ use clap::Args;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        browse::{Browse, Found, Place},
+        listing::browse::{Browse, Found, Place},
         types::{EventId, MarketStatus},
     },
 };

@@ -4,7 +4,7 @@ use clap::Args;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        cash_out::{CashOut, Hedge},
+        ordering::cash_out::{CashOut, Hedge},
         types::{AccountId, MarketId, Minor, Reference},
     },
 };

@@ -4,8 +4,10 @@ use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        events::{Category, Event},
-        filters::EventFilter,
+        listing::{
+            events::{Category, Event},
+            filters::EventFilter,
+        },
         types::{EventId, Reference},
     },
 };

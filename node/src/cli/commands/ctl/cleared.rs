@@ -5,7 +5,7 @@ use comfy_table::Table;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        cleared::{ClearedKey, ClearedMarket},
+        reads::cleared::{ClearedKey, ClearedMarket},
         types::{AccountId, MarketId},
     },
 };

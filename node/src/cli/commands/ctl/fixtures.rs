@@ -12,6 +12,7 @@ use super::{Output, Session, show};
 use crate::{
     cli::commands::replay::progress_bar,
     client::ClientError,
+    sys::text,
     tools::fixtures::{self, Choices, DateOrder, FILE_BYTES_MAX, FOOTBALL, Report, Season, Template},
 };
 
@@ -65,7 +66,7 @@ pub async fn run(session: &Session<'_>, command: FixturesCommand) -> Result<Outp
     };
     let template = if args.template == Path::new("football") { FOOTBALL.into() } else { read(&args.template)? };
     let choices = Choices {
-        template: Template::parse(&String::from_utf8_lossy(&template)).map_err(|why| defect(&args.template, &why))?,
+        template: Template::parse(&text::decode(&template)).map_err(|why| defect(&args.template, &why))?,
         timezone: args.timezone,
         competition: args.competition,
         date_order: args.date_order,

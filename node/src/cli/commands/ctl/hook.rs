@@ -9,9 +9,11 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::{MarketView, Request},
     domain::{
-        catalogue::{Catalogue, MarketFlags},
-        events::{Category, Event},
-        options::{MarketOptions, NonRunners},
+        listing::{
+            catalogue::{Catalogue, MarketFlags},
+            events::{Category, Event},
+            options::{MarketOptions, NonRunners},
+        },
         types::{EventId, MarketDefinition, MarketId, MarketResult, RunnerId, WinFraction},
     },
 };

@@ -6,8 +6,10 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        catalogue::{Catalogue, MarketFlags, MarketState, RunnerCatalogue},
-        filters::MarketFilter,
+        listing::{
+            catalogue::{Catalogue, MarketFlags, MarketState, RunnerCatalogue},
+            filters::MarketFilter,
+        },
         types::{EventId, MarketId, MarketStatus, Reference, RunnerId},
     },
 };

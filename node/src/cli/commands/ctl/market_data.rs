@@ -4,7 +4,7 @@ use clap::Subcommand;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        market_data::{HistoryQuery, TradeKey, TradesQuery},
+        reads::market_data::{HistoryQuery, TradeKey, TradesQuery},
         types::{AccountId, MarketId, RunnerId},
     },
 };

@@ -4,8 +4,8 @@ use clap::{Args, Subcommand, builder::BoolishValueParser};
 use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
-        lines::{Handicap, LINES_MAX, LineKind, LineResult, Score},
-        options::{MarketOptions, NonRunners},
+        listing::options::{MarketOptions, NonRunners},
+        trading::lines::{Handicap, LINES_MAX, LineKind, LineResult, Score},
         types::{
             EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerDefinition, RunnerId,
             WinFraction,

@@ -4,8 +4,8 @@ use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        lines::Score,
         matches::{MatchAction, MatchCall, MatchMarket, Scoreboard},
+        trading::lines::Score,
         types::{EventId, Reference},
     },
 };

@@ -79,9 +79,8 @@ use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Subcommand};
 use stakehold_actors::{
     api::{Details, Principal, Request, Response},
     domain::{
-        admin::Roles,
-        decimals::Decimals,
-        login::Holder,
+        money::decimals::Decimals,
+        oversight::{admin::Roles, login::Holder},
         types::{AccountId, Reference},
     },
 };

@@ -4,8 +4,8 @@ use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{CancelOrder, CancelReport, Details, NewOrder, PlaceReport, Request, Response, WhichOrder},
     domain::{
-        lines::Handicap,
-        order_details::OrderRefs,
+        ordering::order_details::OrderRefs,
+        trading::lines::Handicap,
         types::{
             AccountId, MarketDefinition, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal,
             RunnerId, Side,
@@ -225,10 +225,7 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
 async fn replace(session: &Session<'_>, args: ReplaceArgs) -> Result<Output, ClientError> {
     let ReplaceArgs { market, order, price, .. } = args;
     let (account, reference) = (session.account(args.account, "--account ACCOUNT")?, session.reference(args.reference));
-    let request = match args.market_version {
-        None => Request::Replace { account, market, order, price, reference },
-        Some(market_version) => Request::ReplaceWith { account, market, order, price, reference, market_version },
-    };
+    let request = Request::replace(account, market, order, price, reference, args.market_version);
     let (response, details) = session.call_detailed(request).await?;
     let Response::Order(view) = &response else { return Err(unexpected(&response)) };
     let mut text = vec![report(&PlaceReport { index: 0, outcome: Ok(view.clone()) })];

@@ -4,10 +4,12 @@ use std::{cell::Cell, time::Duration};
 
 use jiff::{Span, SpanRelativeTo};
 use stakehold_actors::domain::{
-    admin::{Role, Roles},
-    decimals::Decimals,
-    events::Category,
-    login::Scope,
+    listing::events::Category,
+    money::decimals::Decimals,
+    oversight::{
+        admin::{Role, Roles},
+        login::Scope,
+    },
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
 };
 

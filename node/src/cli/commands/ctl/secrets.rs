@@ -8,7 +8,7 @@ use std::{
 
 use console::Term;
 
-use crate::client::ClientError;
+use crate::{client::ClientError, sys::text};
 
 const FILE_BYTES_MAX: u64 = 64 << 10;
 
@@ -33,9 +33,9 @@ pub(super) fn file_error(path: &Path, problem: &str) -> ClientError {
 }
 
 pub(super) fn password_in(path: &Path) -> Result<String, ClientError> {
-    let text = String::from_utf8(read(path)?).ok().filter(|text| !text.contains('\0'));
+    let text = io::read_to_string(text::reader(&read(path)?[..])).ok().filter(|text| !text.contains('\0'));
     let text = text.ok_or_else(|| file_error(path, "is not UTF-8 text"))?;
-    let password = text.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']);
+    let password = text.trim_matches(['\r', '\n']);
     if password.trim() != password {
         eprintln!(
             "warning: The password in {} begins or ends with a space, which counts as part of it.",

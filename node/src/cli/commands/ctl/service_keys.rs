@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::admin::Role;
+use stakehold_actors::domain::oversight::admin::Role;
 
 use super::{Output, Session, acts::Names, parse, show};
 use crate::{

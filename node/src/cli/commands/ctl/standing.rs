@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::admin::Standing;
+use stakehold_actors::domain::oversight::admin::Standing;
 
 use super::{Output, Session, logins::Holder, staff};
 use crate::{

@@ -4,9 +4,11 @@ use clap::{ArgGroup, Args};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
-        batch::{Batch, BatchOrder},
-        order_details::OrderRefs,
-        starting_price::{LIABILITY_MIN, SpTerms},
+        ordering::{
+            batch::{Batch, BatchOrder},
+            order_details::OrderRefs,
+            starting_price::{LIABILITY_MIN, SpTerms},
+        },
         types::{AccountId, MarketId, Minor, Reference, RunnerId, Side},
     },
 };

@@ -14,7 +14,7 @@ use crate::{
         founding::Founding,
         pki::{Authority, Credentials, Issued},
     },
-    sys::files,
+    sys::{files, text},
 };
 
 /// Renews the CA and every node that has a directory in `dir`. Returns instructions for the operator.
@@ -62,7 +62,7 @@ pub fn renew(dir: &Path, now_ms: u64) -> Result<String, String> {
 
 fn read(path: &Path) -> Result<String, String> {
     match files::read(path) {
-        Ok(Some(bytes)) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        Ok(Some(bytes)) => Ok(text::decode(&bytes)),
         Ok(None) => Err(format!(
             "{} is not there, and nothing can be renewed without it; put it back for as long as this takes.",
             path.display()

@@ -16,12 +16,12 @@ use rcgen::KeyPair;
 use stakehold_raft::topology::NodeRole;
 
 use crate::{
-    cli::{commands::init::bracketed, config_paths},
+    cli::commands::init::bracketed,
     config::{Config, Override, annotated, keys::Key},
     identity::{client_certificate::to_pem, holds_node_data, join_token::JoinTokenText, key_source},
     server::admission::{self, Application},
     sys::{
-        files,
+        files, text,
         world::{SystemClock, on_runtime},
     },
 };
@@ -60,7 +60,7 @@ impl JoinArgs {
         let Some(token_file) = &self.join_file else { return Ok(()) };
         let existing =
             files::read(config_file).map_err(|e| format!("{} cannot be read: {e}.", config_file.display()))?;
-        let existing = existing.map(|bytes| String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned());
+        let existing = existing.map(|bytes| text::decode(&bytes));
         let has_id = |text: &str| text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("node"));
         let parse = |text: &str| parse_without_id(text, config_file, overrides);
         if parse(existing.as_deref().unwrap_or(""))?.founding.exists() {
@@ -144,9 +144,7 @@ fn parse_without_id(text: &str, file: &Path, overrides: &[Override]) -> Result<C
     let any_id = Override { key: "node".into(), value: "1".into(), origin: "--join-file".into() };
     let overrides = [overrides, &[any_id]].concat();
     let base = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut config = Config::parse(text, &file.display().to_string(), base, &overrides).map_err(|e| e.to_string())?;
-    config_paths::resolve(&mut config, &overrides, Path::new("."))?;
-    Ok(config)
+    Config::parse(text, &file.display().to_string(), base, &overrides).map_err(|e| e.to_string())
 }
 
 fn read_token(path: &Path) -> Result<JoinTokenText, String> {
@@ -159,7 +157,7 @@ fn read_token(path: &Path) -> Result<JoinTokenText, String> {
 
 fn load_or_create_key(path: &Path) -> Result<KeyPair, String> {
     if let Some(pem) = files::read(path).map_err(|e| format!("{} cannot be read: {e}.", path.display()))? {
-        let key = KeyPair::from_pem(&String::from_utf8_lossy(&pem)).ok();
+        let key = KeyPair::from_pem(&text::decode(&pem)).ok();
         let key = key.filter(|key| key.algorithm() == &rcgen::PKCS_ECDSA_P256_SHA256);
         return key.ok_or_else(|| format!("{} holds no P-256 key; move it away to get a new one.", path.display()));
     }

@@ -2,14 +2,14 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read as _},
+    io::{self, BufRead, BufReader, Read},
     path::{Path, PathBuf},
 };
 
 use clap::Args;
 use serde::Deserialize as _;
 use serde_json::{json, value::RawValue};
-use stakehold_actors::domain::decimals::Decimals;
+use stakehold_actors::domain::money::decimals::Decimals;
 
 use super::SettingsArg;
 use crate::{
@@ -18,7 +18,7 @@ use crate::{
         commands::ctl::{parse, show},
     },
     server::logging,
-    sys::files,
+    sys::{files, text},
     tools::{
         log::export,
         recording::find::STDIN,
@@ -87,12 +87,10 @@ fn print(Scanned { events, alerts, evicted, .. }: &Scanned, json: bool) -> Resul
     cli::print(format!("{}\nEvents read: {events}", show::rows(&table, "findings")))
 }
 
-fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
-    Ok(if path == Path::new(STDIN) {
-        Box::new(io::stdin().lock())
-    } else {
-        Box::new(BufReader::new(File::open(path)?))
-    })
+fn open(path: &Path) -> io::Result<impl BufRead> {
+    let input: Box<dyn Read> =
+        if path == Path::new(STDIN) { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
+    Ok(BufReader::new(text::reader(input)))
 }
 
 fn lines(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
@@ -104,7 +102,7 @@ fn lines(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
                 Some(Err(io::Error::other(format!("it is longer than {} MiB", LINE_BYTES_MAX >> 20))))
             }
             read => {
-                let not_text = |_| io::Error::other("it is not UTF-8 text, so the file may be compressed or UTF-16");
+                let not_text = |_| io::Error::other("it is not UTF-8 text, so the file may be compressed");
                 Some(read.and_then(|_| String::from_utf8(line).map_err(not_text)))
             }
         }
@@ -114,7 +112,7 @@ fn lines(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
 /// Consumes the opening bracket, if there is one.
 fn begins_array(input: &mut impl BufRead) -> io::Result<bool> {
     let start = input.fill_buf()?;
-    let rest = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(start).trim_ascii_start();
+    let rest = start.trim_ascii_start();
     let (is_array, length) = (rest.starts_with(b"["), start.len() - rest.len() + 1);
     input.consume(if is_array { length } else { 0 });
     Ok(is_array)
@@ -152,12 +150,9 @@ mod tests {
 
     #[test]
     fn events_are_lines_with_any_end_or_the_items_of_one_whole_array() {
-        for text in [
-            "{}\n{\"a\":\"]\"}",
-            "{}\r{\"a\":\"]\"}\r",
-            "{}\r\n{\"a\":\"]\"}",
-            "\u{feff} [\r\n {},\n {\"a\":\"]\"}\n]\n",
-        ] {
+        for text in
+            ["{}\n{\"a\":\"]\"}", "{}\r{\"a\":\"]\"}\r", "{}\r\n{\"a\":\"]\"}", " [\r\n {},\n {\"a\":\"]\"}\n]\n"]
+        {
             assert_eq!(read(text).unwrap(), ["{}", "{\"a\":\"]\"}"], "{text:?}");
         }
         assert!(read("[{},{}").is_err() && read("[{}][{}]").is_err());

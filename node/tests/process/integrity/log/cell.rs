@@ -1,11 +1,13 @@
 //! What a cell allows once its log is open, or its journal trimmed, or it has been restored.
 
 use stakehold_actors::domain::{
-    admin::{Actor, AdminCommand, Attributed},
     cell::Cell,
     command::{Command, Verdict},
     format,
-    ledger_log::{LedgerLog, SaltSecret},
+    oversight::{
+        admin::{Actor, AdminCommand, Attributed},
+        ledger_log::{LedgerLog, SaltSecret},
+    },
     types::{AccountId, Refusal},
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};

@@ -4,8 +4,8 @@ use std::{fs, path::Path};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
-use stakehold::tools::log::read_export;
 use stakehold_actors::domain::records::Record;
+use stakehold_tools::tools::log::read_export;
 
 use super::support::{
     WitnessProcess, assert_fails, bet, call, metric, open_accounts, open_market, run, success, text, until_published,

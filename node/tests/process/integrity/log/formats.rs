@@ -7,10 +7,12 @@ use stakehold::protocol::log::{
     tree::{Hash, LeafTiles, TilePath, Tree},
 };
 use stakehold_actors::domain::{
-    admin::{Act, ActKey, ActOutcome, Actor, Deed},
-    ledger::{self, Account, Posting},
-    ledger_log::SaltSecret,
-    order_details::OrderRefs,
+    money::ledger::{self, Account, Posting},
+    ordering::order_details::OrderRefs,
+    oversight::{
+        admin::{Act, ActKey, ActOutcome, Actor, Deed},
+        ledger_log::SaltSecret,
+    },
     records::{Fill, FillKind, Record},
     types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, RunnerId, Side},
 };
@@ -28,7 +30,7 @@ const ORDER_LEAF: &str = "729803f126bceb81e91794563ad3d109 1798866000123 order 7
 const ORDER_HASH: &str = "93T4l13ZZ1iMjbDrGtD080O+/iRtQj1n6LLbpWKuzjs=";
 
 fn render(record: &Record) -> String {
-    let stored = postcard::to_stdvec(record).unwrap();
+    let stored = postcard::to_vec(record).unwrap();
     leaf::render(&SaltSecret([0; 32]), Position { sequence: 1, at: AT }, &stored).unwrap()
 }
 
@@ -107,7 +109,7 @@ fn leaves_are_stable_and_give_back_their_records() {
 fn a_leaf_that_would_be_too_long_holds_the_hash_of_its_record() {
     let mut detached = 0;
     for record in (49_070..49_100).map(|length| act("x".repeat(length))) {
-        let (line, mut stored) = (render(&record), postcard::to_stdvec(&record).unwrap());
+        let (line, mut stored) = (render(&record), postcard::to_vec(&record).unwrap());
         assert!(line.len() <= LEAF_BYTES_MAX);
         assert_eq!(leaf::parse(&line, Some(&stored)), Ok((AT, record)));
         if leaf::is_detached(&line) {

@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Ports;
+use stakehold_tools::tools::harness::Ports;
 
 use super::support::{assert_fails, bet, call, open_accounts, open_market, run, success, text, until_published};
 use crate::support::{eventually, exchange::Exchange};

@@ -3,7 +3,7 @@
 use std::{fs, process::Command};
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Ports;
+use stakehold_tools::tools::harness::Ports;
 
 use super::support::{
     Running, WitnessProcess, assert_fails, bet, call, metric, open_accounts, open_market, run, success, text,

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use stakehold::{
     client::{HttpClient, Target},
     protocol::log::keys::{KeyKind, SigningKey},
-    sys::world::SystemEntropy,
-    tools::harness::Ports,
 };
+use stakehold_common::sys::world::SystemEntropy;
+use stakehold_tools::tools::harness::Ports;
 
 use crate::support::{PROGRAM, client::Caller, eventually};
 

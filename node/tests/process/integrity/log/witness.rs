@@ -1,16 +1,14 @@
 //! The rules of `add-checkpoint`, without a network.
 
-use stakehold::{
-    protocol::log::{
-        checkpoint::Checkpoint,
-        keys::{KeyKind, SigningKey},
-        proof::ConsistencyProof,
-        tree::Tree,
-    },
-    sys::world::SystemEntropy,
-    tools::log::witness::{Refusal, Witness},
+use stakehold::protocol::log::{
+    checkpoint::Checkpoint,
+    keys::{KeyKind, SigningKey},
+    proof::ConsistencyProof,
+    tree::Tree,
 };
+use stakehold_common::sys::world::SystemEntropy;
 use stakehold_raft::CellId;
+use stakehold_tools::tools::log::witness::{Refusal, Witness};
 
 use super::support::log_key;
 

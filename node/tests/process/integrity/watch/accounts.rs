@@ -1,8 +1,8 @@
 //! The rules about payments, logins, debt and traffic.
 
 use serde_json::json;
-use stakehold::tools::watch::{Detectors, Rates, Settings, Subject};
-use stakehold_actors::domain::cases::Rule;
+use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_tools::tools::watch::{Detectors, Rates, Settings, Subject};
 
 use super::journal::{DAY, HOUR, Journal, MINUTE, SECOND, WALLETS, assert_is_a_valid_case};
 

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use serde_json::{Value, json};
-use stakehold::tools::recording::generate::{Shape, generate};
+use stakehold_tools::tools::recording::generate::{Shape, generate};
 
 use super::{failure, journal::Journal, stakehold};
 

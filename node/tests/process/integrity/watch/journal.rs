@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use stakehold::{
-    protocol::json::cases::OpenCase,
-    tools::watch::{Alert, Settings, Subject, scan},
-};
-use stakehold_actors::domain::cases::{Finding, Rule};
+use stakehold::protocol::json::cases::OpenCase;
+use stakehold_actors::domain::oversight::cases::{Finding, Rule};
+use stakehold_tools::tools::watch::{Alert, Settings, Subject, scan};
 
 pub const SECOND: u64 = 1_000;
 pub const MINUTE: u64 = 60 * SECOND;

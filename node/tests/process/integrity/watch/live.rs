@@ -1,11 +1,9 @@
 //! The watcher on real clusters.
 
 use serde_json::{Value, json};
-use stakehold::{
-    client::{ClientError, HttpClient, Target},
-    tools::harness::Cluster,
-};
+use stakehold::client::{ClientError, HttpClient, Target};
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{Running, failure, stakehold};
 use crate::support::{found, program};
@@ -88,7 +86,7 @@ async fn a_dump_leads_to_a_case_a_refused_withdrawal_a_dismissal_and_a_payout() 
     operator.customer(maker, 10_000).await;
     assert!(failure(command(&customers_token, &["watch"]).output().unwrap()).contains("the role `risk`"));
     let key = operator.post("/v1/service-keys", json!({"name": "watcher", "roles": ["risk"]})).await;
-    let ports = stakehold::tools::harness::Ports::reserve().unwrap();
+    let ports = stakehold_tools::tools::harness::Ports::reserve().unwrap();
     let metrics = format!("127.0.0.1:{}", ports.first());
     let args = ["watch", "--log-level", "error", "--metrics", &metrics];
     let watcher = Running::start(&mut command(key["token"].as_str().unwrap(), &args));

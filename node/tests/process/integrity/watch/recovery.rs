@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use stakehold::sys::world::SystemClock;
+use stakehold_common::sys::world::SystemClock;
 use stakehold_raft::seam::Clock as _;
 
 use super::{

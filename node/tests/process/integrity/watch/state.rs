@@ -1,7 +1,7 @@
 //! The detectors' state: saving it, the order of cells, its bounds and the settings.
 
-use stakehold::tools::watch::{Detectors, Event, Settings, scan};
-use stakehold_actors::domain::cases::Rule;
+use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_tools::tools::watch::{Detectors, Event, Settings, scan};
 
 use super::journal::{DAY, Journal, MINUTE};
 
@@ -16,7 +16,7 @@ fn saving_and_resuming_anywhere_gives_the_same_alerts() {
     }
     let (mut detectors, mut alerts) = (Detectors::default(), Vec::new());
     for line in &journal.lines() {
-        detectors = postcard::from_bytes(&postcard::to_stdvec(&detectors).unwrap()).unwrap();
+        detectors = postcard::from_bytes(&postcard::to_vec(&detectors).unwrap()).unwrap();
         alerts.extend(detectors.step(&settings, &Event::parse(line).unwrap()));
     }
     assert_eq!(alerts, expected);
@@ -48,8 +48,8 @@ fn the_state_stops_growing_at_its_limit_and_shrinks_with_time() {
         for line in journal.lines() {
             detectors.step(&settings, &Event::parse(&line).unwrap());
         }
-        let empty = postcard::to_stdvec(&Detectors::default()).unwrap().len();
-        (postcard::to_stdvec(&detectors).unwrap().len() - empty, detectors.evicted())
+        let empty = postcard::to_vec(&Detectors::default()).unwrap().len();
+        (postcard::to_vec(&detectors).unwrap().len() - empty, detectors.evicted())
     };
     let ((small, _), (large, evicted)) =
         (size_after(200, "entries_max = 100", 0), size_after(2_000, "entries_max = 100", 0));

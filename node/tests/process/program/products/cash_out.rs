@@ -1,17 +1,15 @@
 //! Cash-out and its quote.
 
 use serde_json::{Value, json};
-use stakehold::{
-    client::{ClientError, HttpClient},
-    tools::harness::Cluster,
-};
+use stakehold::client::{ClientError, HttpClient};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        cash_out::CashOut,
+        ordering::cash_out::CashOut,
         types::{AccountId, MarketId, Minor, Refusal},
     },
 };
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{DEPOSIT, Market, assert_fails, start};
 use crate::program::{

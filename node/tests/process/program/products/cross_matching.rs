@@ -7,8 +7,8 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use stakehold::tools::harness::Cluster;
 use stakehold_actors::domain::types::Refusal;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{DEPOSIT, Market, assert_fails, start};
 use crate::program::{

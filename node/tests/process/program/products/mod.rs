@@ -8,7 +8,8 @@ mod lines;
 mod starting_price;
 
 use serde_json::{Value, json};
-use stakehold::{client::ClientError, tools::harness::Cluster};
+use stakehold::client::ClientError;
+use stakehold_tools::tools::harness::Cluster;
 
 use super::{
     markets::ctl,

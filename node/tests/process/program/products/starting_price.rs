@@ -1,11 +1,12 @@
 //! Orders at the starting price, and its auction.
 
 use serde_json::{Value, json};
-use stakehold::{client::Client, tools::harness::Cluster};
+use stakehold::client::Client;
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::types::{AccountId, MarketId, Persistence, Reference, Refusal},
 };
+use stakehold_tools::tools::harness::Cluster;
 
 use self::Order::{Resting, Sp, SpLimit};
 use super::{DEPOSIT, Market, start};
@@ -102,7 +103,7 @@ async fn orders_from_ctl_are_binding_until_the_market_turns_in_play() {
 }
 
 #[tokio::test]
-async fn a_plain_quic_call_shows_only_what_the_first_release_can_decode() {
+async fn a_plain_quic_call_shows_the_true_persistence_and_refusal() {
     let cluster = start().await;
     let (open, quic) = (open(&cluster).await, Client::quic(&cluster.target()).unwrap());
     place(&open, Sp("BACK", 10)).await;
@@ -110,9 +111,8 @@ async fn a_plain_quic_call_shows_only_what_the_first_release_can_decode() {
     let list = Request::ListOrders { account, market: Some(market) };
     let answers = [quic.call(list.clone()).await.unwrap(), quic.call_detailed(list).await.unwrap().0];
     let [Response::Orders(plain), Response::Orders(detailed)] = answers else { panic!("no lists") };
-    assert_eq!((plain[0].persistence, detailed[0].persistence), (Persistence::Lapse, Persistence::MarketOnClose));
+    assert_eq!((plain[0].persistence, &plain), (Persistence::MarketOnClose, &detailed));
     let reference = Reference::new("move").unwrap();
     let replace = Request::Replace { account, market, order: plain[0].order, price: 300, reference };
-    assert_eq!(quic.call(replace.clone()).await, Err(ApiError::Refused(Refusal::WrongState).into()));
-    assert_eq!(quic.call_detailed(replace).await, Err(ApiError::Refused(Refusal::StartingPriceBinding).into()));
+    assert_eq!(quic.call(replace).await, Err(ApiError::Refused(Refusal::StartingPriceBinding).into()));
 }

@@ -25,7 +25,6 @@ fn a_key_file_is_read_as_people_save_it() {
         [b"# Schl\xfcssel\n", HEX.as_bytes()].concat(),
         utf16(&format!("\u{feff}{commented}"), u16::to_le_bytes),
         utf16(&format!("\u{feff}{commented}"), u16::to_be_bytes),
-        utf16(&commented, u16::to_le_bytes),
     ] {
         assert_eq!(list(&bytes), expected, "{bytes:?}");
     }

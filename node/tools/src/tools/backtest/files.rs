@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, fs::File, io::Read as _, path::Path};
 
 use unicode_normalization::UnicodeNormalization as _;
 
-#[doc(hidden)]
 pub use super::values::DateOrder;
 use super::{
     table::{Defect, Row, Table},
@@ -37,7 +36,6 @@ pub fn trace(bytes: &[u8]) -> Result<Series, Defect> {
     trace_with(bytes, None)
 }
 
-#[doc(hidden)]
 pub fn trace_with(bytes: &[u8], order: Option<DateOrder>) -> Result<Series, Defect> {
     let table = Table::parse(bytes, (TRACE_DAYS_MAX * DAY_MINUTES) as usize, order)?;
     let Some((_, first_row)) = table.rows.first() else {
@@ -87,7 +85,6 @@ pub fn calendar(bytes: &[u8]) -> Result<Calendar, Defect> {
     calendar_with(bytes, None)
 }
 
-#[doc(hidden)]
 pub fn calendar_with(bytes: &[u8], order: Option<DateOrder>) -> Result<Calendar, Defect> {
     let table = Table::parse(bytes, EVENTS_MAX, order)?;
     let (column, mut kinds) = (table.column(&["kind", "sport"]), BTreeMap::new());

@@ -1,15 +1,16 @@
-//! Reads a CSV file in which each row has a time, as spreadsheets and people save it: in UTF-8 or UTF-16, with any
-//! common delimiter and line end, and with titles, comments and blank lines.
+//! Reads a CSV file in which each row has a time, as spreadsheets and people save it: with any common delimiter,
+//! and with titles, comments and blank lines.
 
-use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
+use csv::{ReaderBuilder, StringRecord};
 
 use super::{
     times::{TIME_NAMES, TimeColumns},
     values::{self, DateOrder, TIME_FORMS},
 };
-use crate::forecast::Minute;
+use crate::{forecast::Minute, sys::text};
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
+/// Commas also occur in numbers and names, so they come first, which loses a tie.
+const DELIMITERS: [u8; 4] = *b",|;\t";
 /// Labels of a row that sums up the others.
 const TOTALS: [&str; 6] = ["total", "totals", "grand total", "sum", "summe", "gesamt"];
 /// Later columns are ignored.
@@ -39,9 +40,9 @@ pub struct Row {
 impl Table {
     /// The data begin after a header that names the column of times, or else at the first row with a time or a number.
     pub fn parse(bytes: &[u8], rows_max: usize, order: Option<DateOrder>) -> Result<Self, Defect> {
-        let text = decode(bytes)?.replace("\r\n", "\n").replace('\r', "\n");
+        let text = decode(bytes)?;
         let (mut table, mut data) = (Self::default(), Vec::new());
-        for row in rows(&text, delimiter(&text)) {
+        for row in rows(&text) {
             let row = row?;
             if data.is_empty() && !row.is_data() && table.column(&TIME_NAMES).is_none() {
                 table.header = row.fields().map(str::to_lowercase).collect();
@@ -122,41 +123,28 @@ fn trim(field: &str) -> &str {
     field.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).map_or(field, str::trim)
 }
 
-/// Bytes that are not UTF-8 are replaced: in a legacy encoding they occur only in names.
+/// Refuses a binary file, such as a workbook.
 pub fn decode(bytes: &[u8]) -> Result<String, Defect> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
-    };
+    let text = text::decode(bytes);
     match text.split('\n').position(|line| line.contains('\0')) {
         Some(index) => Err(format!("line {}: this is not text; save the file as CSV in UTF-8", index + 1)),
         None => Ok(text),
     }
 }
 
-/// The delimiter that yields the most times, or else the most fields.
-pub fn delimiter(text: &str) -> u8 {
-    let score = |delimiter: &u8| {
-        let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
-        // Line by line, so that an unclosed quote does not hide the rows after it.
-        let sample: Vec<Row> = lines.flat_map(|line| rows(line, *delimiter)).flatten().collect();
-        (sample.iter().filter(|row| row.has_time()).count(), sample.iter().map(Row::width).sum::<usize>())
-    };
-    DELIMITERS.into_iter().rev().max_by_key(score).expect("there are delimiters")
-}
-
-/// The rows that are neither blank nor comments.
-pub fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defect>> {
-    let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
-    let (mut rest, mut next_line) = (text, 1);
+/// The rows that are neither blank nor comments. The delimiter is the one that most lines have.
+pub fn rows(text: &str) -> impl Iterator<Item = Result<Row, Defect>> {
+    let lines_with =
+        |delimiter: &u8| text.lines().take(SAMPLE_LINES).filter(|line| line.as_bytes().contains(delimiter)).count();
+    let delimiter = DELIMITERS.into_iter().max_by_key(lines_with).expect("there are delimiters");
+    let mut reader =
+        ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
+    let (mut record, mut next_line) = (StringRecord::new(), 1);
     let all = std::iter::from_fn(move || {
-        let (fields, length) = read_row(&mut reader, rest.as_bytes())?;
-        let source = rest.split_at(length).0;
-        rest = &rest[length..];
+        let start = reader.position().byte() as usize;
+        reader.read_record(&mut record).expect("it reads text from memory").then_some(())?;
+        let source = &text[start..reader.position().byte() as usize];
+        let fields = record.iter().take(COLUMNS_MAX).map(|field| trim(field).to_owned()).collect();
         // The reader has also consumed the blank lines before the row.
         let row = Row { line: next_line + source.bytes().take_while(|byte| *byte == b'\n').count(), fields };
         next_line += source.matches('\n').count();
@@ -176,27 +164,4 @@ pub fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defec
         row => row,
     });
     all.filter(move |row| !row.as_ref().is_ok_and(|row| row.width() == 0 || is_comment(row)))
-}
-
-/// The fields of the next row, and the number of bytes that it takes.
-fn read_row(reader: &mut Reader, input: &[u8]) -> Option<(Vec<String>, usize)> {
-    let (mut fields, mut field, mut buffer, mut length) = (Vec::new(), Vec::new(), [0; 256], 0);
-    loop {
-        let (result, read, written) = reader.read_field(&input[length..], &mut buffer);
-        length += read;
-        field.extend_from_slice(&buffer[..written]);
-        match result {
-            ReadFieldResult::InputEmpty | ReadFieldResult::OutputFull => {}
-            ReadFieldResult::Field { record_end } => {
-                if fields.len() < COLUMNS_MAX {
-                    fields.push(trim(&String::from_utf8_lossy(&field)).to_owned());
-                }
-                field.clear();
-                if record_end {
-                    return Some((fields, length));
-                }
-            }
-            ReadFieldResult::End => return None,
-        }
-    }
 }

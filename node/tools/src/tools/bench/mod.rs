@@ -13,24 +13,18 @@
 
 mod cost;
 mod counters;
-#[doc(hidden)]
 pub mod exchange_api;
 pub mod feed;
 mod fill;
 pub mod http;
-#[doc(hidden)]
 pub mod load;
-#[doc(hidden)]
 pub mod modes;
-#[doc(hidden)]
 pub mod plot;
 pub mod report;
 pub mod run;
 mod sample;
 pub mod setup;
-#[doc(hidden)]
 pub mod tokens;
-#[doc(hidden)]
 pub mod transport;
 pub(crate) mod verify;
 pub mod workload;

@@ -49,7 +49,6 @@ pub struct Report {
 }
 
 impl Report {
-    #[doc(hidden)]
     pub fn checks(&self) -> Checks {
         let Self { acknowledged, found, unasked, audit_sum, conserved, .. } = *self;
         Checks { acknowledged, found, unasked, audit_sum, conserved, notes: self.notes.clone() }

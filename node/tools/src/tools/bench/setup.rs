@@ -88,7 +88,6 @@ pub async fn set_up(
 }
 
 /// As [`set_up`], as one phase of a run.
-#[doc(hidden)]
 pub async fn set_up_with_progress(
     exchange: &dyn Exchange,
     run: u64,

@@ -94,7 +94,7 @@ impl Workload {
 mod tests {
     use std::collections::BTreeSet;
 
-    use stakehold_actors::domain::ladder::Tick;
+    use stakehold_actors::domain::trading::ladder::Tick;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! Decides where the maker quotes. Pure: [`Bot`](super::Bot) sends the requests.
 
 use stakehold_actors::domain::{
-    ladder::Tick,
+    trading::ladder::Tick,
     types::{OrderId, OrderView, RunnerId, Side},
 };
 

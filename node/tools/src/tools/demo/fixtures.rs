@@ -4,8 +4,7 @@
 use std::{cmp::Ordering, ops::Range};
 
 use stakehold_actors::domain::{
-    events::Event,
-    options::MarketOptions,
+    listing::{events::Event, options::MarketOptions},
     types::{EventId, MarketDefinition, Minor},
 };
 

@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::{MarketView, Request},
     domain::{
-        catalogue::MarketUpdate,
+        listing::catalogue::MarketUpdate,
         types::{MarketId, MarketResult, MarketStatus},
     },
 };

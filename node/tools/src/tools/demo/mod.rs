@@ -27,7 +27,7 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{MarketSummary, MarketView, Request, Response},
     domain::{
-        catalogue::{MarketState, MarketUpdate},
+        listing::catalogue::{MarketState, MarketUpdate},
         types::{AccountId, MarketId, MarketStatus, Minor, Reference},
     },
 };

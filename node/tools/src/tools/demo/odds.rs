@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{MarketView, RunnerView},
-    domain::{lines::Score, types::RunnerId},
+    domain::{trading::lines::Score, types::RunnerId},
 };
 
 use crate::tools::bots::noise::Seed;

@@ -6,9 +6,9 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        events::Event,
-        lines::{Handicap, Score},
+        listing::events::Event,
         matches::{Fixture, MatchAction, MatchCall, MatchMarket, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
+        trading::lines::{Handicap, Score},
         types::{EventId, MarketStatus, Minor, RunnerId},
     },
 };

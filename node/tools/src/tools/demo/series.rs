@@ -6,8 +6,10 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{ApiError, MarketView, Request, Response},
     domain::{
-        catalogue::{MarketState, MarketUpdate},
-        events::Event,
+        listing::{
+            catalogue::{MarketState, MarketUpdate},
+            events::Event,
+        },
         types::{MarketStatus, Reference, Refusal},
     },
 };

@@ -1,8 +1,10 @@
 //! The demo's sports and their fictional names.
 
 use stakehold_actors::domain::{
-    catalogue::MarketFlags,
-    events::{Category, Event},
+    listing::{
+        catalogue::MarketFlags,
+        events::{Category, Event},
+    },
     types::EventId,
 };
 

@@ -1,8 +1,10 @@
 //! The page at which a visitor pays a deposit with play money, and can take it back.
 
 use stakehold_actors::domain::{
-    decimals::Decimals,
-    payments::{Currency, Flow},
+    money::{
+        decimals::Decimals,
+        payments::{Currency, Flow},
+    },
     types::Minor,
 };
 

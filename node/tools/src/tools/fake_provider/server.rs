@@ -21,7 +21,7 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use stakehold_actors::domain::payments::{Flow, Provider, is_plain_id};
+use stakehold_actors::domain::money::payments::{Flow, Provider, is_plain_id};
 use stakehold_raft::seam::{Clock as _, Entropy as _};
 use tokio::{
     net::TcpListener,

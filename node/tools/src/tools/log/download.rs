@@ -13,7 +13,7 @@ use futures::{StreamExt as _, stream};
 use hyper::{Method, StatusCode};
 use stakehold_actors::{
     api::{LedgerView, Request, Response},
-    domain::{decimals::Decimals, records::Record},
+    domain::{money::decimals::Decimals, records::Record},
 };
 use stakehold_raft::CellId;
 use tokio::time::{Instant, sleep};
@@ -38,7 +38,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const BUNDLES_IN_FLIGHT: usize = 4;
 
 /// A `GET` that is repeated while the cluster asks for that.
-#[doc(hidden)]
 pub async fn get(client: &HttpClient, path: &str) -> Result<Bytes, ClientError> {
     let until = Instant::now() + PATIENCE;
     loop {
@@ -50,13 +49,11 @@ pub async fn get(client: &HttpClient, path: &str) -> Result<Bytes, ClientError> 
     }
 }
 
-#[doc(hidden)]
 pub async fn status(client: &HttpClient) -> Result<LogStatus, ClientError> {
     rest::read(&get(client, "/v1/log").await?)
 }
 
 /// Checks no signature.
-#[doc(hidden)]
 pub async fn checkpoint(client: &HttpClient, cell: CellId) -> Result<Checkpoint, ClientError> {
     let note = get(client, &format!("/v1/log/{}/checkpoint", cell.0)).await?;
     let checkpoint = Checkpoint::parse(&String::from_utf8_lossy(&note));

@@ -11,18 +11,21 @@
 
 use std::{
     fs::File,
-    io::{BufRead as _, BufReader, Read as _},
+    io::{BufRead, BufReader, Read as _},
     path::{Path, PathBuf},
 };
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::{api::AuditView, domain::decimals::Decimals};
+use stakehold_actors::{api::AuditView, domain::money::decimals::Decimals};
 use stakehold_raft::{CellId, Cells, journal::Position};
 
-use crate::protocol::{
-    events::Event,
-    json::{self, events::JournalEvent},
-    log::leaf::{self, LEAF_BYTES_MAX},
+use crate::{
+    protocol::{
+        events::Event,
+        json::{self, events::JournalEvent},
+        log::leaf::{self, LEAF_BYTES_MAX},
+    },
+    sys::text,
 };
 
 pub(super) const MANIFEST: &str = "export.json";
@@ -51,7 +54,6 @@ pub fn read_export(dir: &Path) -> Result<Vec<CellEvents>, ExportError> {
 }
 
 /// As [`read_export`], one cell after the other, with each event's time and its JSON as `/v1/events` sends it.
-#[doc(hidden)]
 pub fn read_as_json(dir: &Path) -> Result<impl Iterator<Item = Result<(u64, String), ExportError>>, ExportError> {
     let render = |event: Event| {
         (event.position.at, String::from_utf8_lossy(&json::bytes(&JournalEvent::from(event))).into_owned())
@@ -60,7 +62,6 @@ pub fn read_as_json(dir: &Path) -> Result<impl Iterator<Item = Result<(u64, Stri
 }
 
 /// The decimals of the exported cluster's currency.
-#[doc(hidden)]
 pub fn read_decimals(dir: &Path) -> Result<Decimals, ExportError> {
     let path = dir.join(DECIMALS);
     if !path.exists() {
@@ -71,7 +72,6 @@ pub fn read_decimals(dir: &Path) -> Result<Decimals, ExportError> {
 }
 
 /// One cell's events, in order. It ends after its first error.
-#[derive(Debug)]
 pub struct CellEvents {
     pub cell: CellId,
     pub(super) files: CellFiles,
@@ -208,23 +208,15 @@ pub(super) fn unreadable(path: &Path) -> impl Fn(std::io::Error) -> ExportError 
     move |error| ExportError(format!("{} cannot be read: {error}.", path.display()))
 }
 
-/// The lines of a file of leaves. It undoes what editors add: a byte order mark, other line ends, and trailing blanks.
-#[derive(Debug)]
+/// The lines of a file of leaves. It undoes what editors add: another encoding, other line ends, and trailing blanks.
 pub(super) struct Leaves {
     path: PathBuf,
-    file: BufReader<File>,
+    file: Box<dyn BufRead + Send>,
 }
 
 impl Leaves {
     pub fn open(path: PathBuf) -> Result<Self, ExportError> {
-        let mut file = BufReader::new(File::open(&path).map_err(unreadable(&path))?);
-        match file.fill_buf().map_err(unreadable(&path))? {
-            [0xEF, 0xBB, 0xBF, ..] => file.consume(3),
-            [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] => {
-                return Err(ExportError(format!("{} was saved as UTF-16; convert it to ASCII.", path.display())));
-            }
-            _ => {}
-        }
+        let file = Box::new(BufReader::new(text::reader(File::open(&path).map_err(unreadable(&path))?)));
         Ok(Self { path, file })
     }
 

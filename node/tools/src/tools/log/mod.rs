@@ -12,19 +12,17 @@ pub mod receipt;
 mod replay;
 pub mod verify;
 pub mod witness;
-#[doc(hidden)]
 pub mod witness_server;
 
 use std::{fs::File, io::Read as _, path::Path};
 
 pub use self::export::read_export;
 use crate::{
-    identity::key_file::plain_text,
     protocol::log::checkpoint::{CHECKPOINT_BYTES_MAX, Checkpoint},
+    sys::text,
 };
 
 /// Reads a text file, whatever its encoding, line ends and blanks around lines. The result ends with one newline.
-#[doc(hidden)]
 pub fn read_text(path: &Path, bytes_max: usize) -> Result<String, String> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
@@ -32,12 +30,11 @@ pub fn read_text(path: &Path, bytes_max: usize) -> Result<String, String> {
     if bytes.len() > bytes_max {
         return Err(format!("{} has more than {bytes_max} bytes.", path.display()));
     }
-    let text = plain_text(&bytes);
+    let text = text::decode(&bytes);
     Ok(text.trim().lines().flat_map(|line| [line.trim(), "\n"]).collect())
 }
 
 /// Checks no signature.
-#[doc(hidden)]
 pub fn read_checkpoint(path: &Path) -> Result<Checkpoint, String> {
     let text = read_text(path, 4 * CHECKPOINT_BYTES_MAX)?;
     Checkpoint::parse(&text).map_err(|why| format!("The checkpoint {} {why}.", path.display()))

@@ -34,14 +34,12 @@ pub fn verify(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Resul
 }
 
 impl Proven {
-    #[doc(hidden)]
     pub fn is_ticket(&self) -> bool {
         matches!(self.record, Record::Ticket(_))
     }
 }
 
 /// As [`verify`], and also for a ticket, whose number is then in [`Proven::order`].
-#[doc(hidden)]
 pub fn verify_any(text: &str, key: &VerifierKey, witnesses: &[VerifierKey]) -> Result<Vec<Proven>, String> {
     let proofs = if text.starts_with(PROOF_HEADER) {
         vec![text.to_owned()]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    ledger::{Account, Journal},
+    money::ledger::{Account, Journal},
     records::Record,
 };
 

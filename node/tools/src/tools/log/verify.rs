@@ -8,7 +8,7 @@ use std::{
     path::Path,
 };
 
-use stakehold_actors::domain::ledger::{Account, Totals};
+use stakehold_actors::domain::money::ledger::{Account, Totals};
 use stakehold_raft::CellId;
 use tlog_tiles::record_hash;
 
@@ -36,7 +36,6 @@ pub struct Verified {
 
 /// Where an export's cut lies. The manifest that names the cut is not signed, so it could be that of an older audit.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct Cut {
     /// The earliest of the cells' stamps.
     pub at: u64,
@@ -53,7 +52,6 @@ pub fn verify(dir: &Path, key: &VerifierKey, witnesses: &[VerifierKey]) -> Resul
 }
 
 /// As [`verify`], and tells where the cut lies.
-#[doc(hidden)]
 pub fn verify_with_cut(
     dir: &Path,
     key: &VerifierKey,

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    ladder::Tick,
+    trading::ladder::Tick,
     types::{Minor, RunnerId, Side},
 };
 

@@ -1,10 +1,8 @@
-//! Recognises compression, archives and UTF-16 by their first bytes, and decodes what can be streamed.
+//! Recognises compression and archives by their first bytes, and decodes what can be streamed.
 
-use std::{
-    collections::VecDeque,
-    io::{self, BufRead, BufReader, Cursor, Read},
-};
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 
+use crate::sys::text;
 use bzip2::bufread::MultiBzDecoder;
 use flate2::bufread::MultiGzDecoder;
 use lzma_rust2::XzReader;
@@ -58,12 +56,17 @@ pub(super) fn decode(input: impl Read + Send + 'static) -> io::Result<Decoded> {
             [0x1f, 0x8b, ..] => peek(MultiGzDecoder::new(stream))?,
             [b'B', b'Z', b'h', ..] => peek(MultiBzDecoder::new(stream))?,
             [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => peek(XzReader::new_mem_limit(stream, true, XZ_MEMORY_KIB_MAX))?,
-            [0xff, 0xfe, ..] => peek(Utf16::new(stream, u16::from_le_bytes))?,
-            [0xfe, 0xff, ..] => peek(Utf16::new(stream, u16::from_be_bytes))?,
             [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] => {
                 return Ok(Decoded { stream, head, archive: Some(Archive::Zip), compressed });
             }
-            _ => return Ok(Decoded { stream, head, archive: None, compressed }),
+            _ => {
+                return peek(text::reader(stream)).map(|(head, stream)| Decoded {
+                    stream,
+                    head,
+                    archive: None,
+                    compressed,
+                });
+            }
         };
     }
     Err(io::Error::other(format!("it has more than {LAYERS_MAX} layers of compression; unpack it first")))
@@ -74,37 +77,4 @@ fn peek(mut input: impl Read + Send + 'static) -> io::Result<(Vec<u8>, Stream)> 
     let mut head = Vec::new();
     input.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
     Ok((head.clone(), Box::new(BufReader::with_capacity(BUFFER_BYTES, Cursor::new(head).chain(input)))))
-}
-
-/// Converts UTF-16, which Windows PowerShell writes for `>`, to UTF-8.
-struct Utf16 {
-    input: Stream,
-    unit: fn([u8; 2]) -> u16,
-    converted: VecDeque<u8>,
-}
-
-impl Utf16 {
-    fn new(input: Stream, unit: fn([u8; 2]) -> u16) -> Self {
-        Self { input, unit, converted: VecDeque::new() }
-    }
-
-    fn units(&mut self, count: u64) -> io::Result<Vec<u16>> {
-        let mut bytes = Vec::new();
-        self.input.by_ref().take(2 * count).read_to_end(&mut bytes)?;
-        Ok(bytes.as_chunks().0.iter().copied().map(self.unit).collect())
-    }
-}
-
-impl Read for Utf16 {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.converted.is_empty() {
-            let mut units = self.units(4096)?;
-            // Keep a surrogate pair together.
-            if matches!(units.last(), Some(0xd800..0xdc00)) {
-                units.extend(self.units(1)?);
-            }
-            self.converted = String::from_utf16_lossy(&units).into_bytes().into();
-        }
-        self.converted.read(buffer)
-    }
 }

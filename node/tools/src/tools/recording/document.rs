@@ -4,8 +4,6 @@
 
 use std::io::{self, BufRead};
 
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-
 pub(super) struct Splitter {
     /// The line of the next byte, counted from 1.
     line: u64,
@@ -14,7 +12,7 @@ pub(super) struct Splitter {
 impl Splitter {
     /// A splitter if the text begins with an array of objects, or with a brace on a line of its own.
     pub fn detect(head: &[u8]) -> Option<Self> {
-        let is_document = match head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(head).trim_ascii_start() {
+        let is_document = match head.trim_ascii_start() {
             [b'[', rest @ ..] => rest.trim_ascii_start().starts_with(b"{"),
             [b'{', rest @ ..] => rest.iter().take_while(|byte| byte.is_ascii_whitespace()).any(|byte| *byte == b'\n'),
             _ => false,
@@ -35,7 +33,6 @@ impl Splitter {
             object.push(byte);
             match byte {
                 b'\n' if depth == 0 => break,
-                _ if object == BYTE_ORDER_MARK => object.clear(),
                 _ if escaped => escaped = false,
                 b'\\' if quoted => escaped = true,
                 b'"' => quoted = !quoted,

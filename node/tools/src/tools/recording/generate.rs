@@ -10,7 +10,7 @@ use std::{
     io::{self, Write},
 };
 
-use stakehold_actors::domain::ladder::{TICKS, Tick};
+use stakehold_actors::domain::trading::ladder::{TICKS, Tick};
 
 /// What to generate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

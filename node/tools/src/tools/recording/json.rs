@@ -35,7 +35,7 @@ pub struct LineError(String);
 /// invalid JSON, the rest of the line is lost.
 pub fn objects(line: &[u8]) -> impl Iterator<Item = Result<Object, LineError>> {
     let (text, foreign) = match std::str::from_utf8(line) {
-        Ok(text) => (text.trim_start_matches('\u{feff}'), None),
+        Ok(text) => (text, None),
         Err(_) => ("", Some(Err(LineError("is not UTF-8 text".into())))),
     };
     let objects = serde_json::Deserializer::from_str(text).into_iter::<RawObject<'_>>();
@@ -304,7 +304,6 @@ mod tests {
     #[test]
     fn a_message_is_parsed_and_unknown_fields_are_ignored() {
         let text = concat!(
-            "\u{feff}",
             r#"{"op":"mcm","id":2,"clk":"AAA","pt":1471370159007,"ct":"SUB_IMAGE","mc":[{"id":"1.2","img":true,"tv":1.5,"#,
             r#""rc":[{"id":7,"hc":-1.5,"atb":[[1.02,0.21]],"atl":[["3.5",1E+1]],"trd":[],"batb":[[0,2.5,7]],"ltp":2.6},"#,
             r#"{"id":8,"trd":[[8.18,2]]},{"id":9,"atb":null}]}]}"#,
@@ -343,7 +342,7 @@ mod tests {
     #[test]
     fn a_line_may_hold_several_messages_or_none() {
         let heartbeat = |published| Ok(Object::Message(Message { published, changes: Vec::new() }));
-        assert!(all(b" \r\n").is_empty() && all("\u{feff}".as_bytes()).is_empty());
+        assert!(all(b" \r\n").is_empty());
         assert_eq!(all(br#"{"op":"mcm","pt":1}{"op":"mcm","pt":2} {"op":"mcm","pt":3}"#), [1, 2, 3].map(heartbeat));
         let cut_short = all(br#"{"op":"mcm","pt":1}{"op":"mcm","#);
         assert!(cut_short.len() == 2 && cut_short[0] == heartbeat(1) && cut_short[1].is_err(), "{cut_short:?}");

@@ -2,7 +2,7 @@
 //! parses them.
 
 use stakehold_actors::domain::{
-    lines::Handicap,
+    trading::lines::Handicap,
     types::{RunnerId, Side},
 };
 

@@ -12,7 +12,6 @@
 pub mod book;
 mod decode;
 mod document;
-#[doc(hidden)]
 pub mod find;
 pub mod generate;
 pub mod json;

@@ -8,8 +8,7 @@ use std::{
 };
 
 use stakehold_actors::domain::{
-    ladder::Tick,
-    lines::Handicap,
+    trading::{ladder::Tick, lines::Handicap},
     types::{EventId, MarketDefinition, Minor, RunnerId},
 };
 
@@ -156,7 +155,7 @@ impl Survey {
 }
 
 fn resembles_a_message(line: &[u8]) -> bool {
-    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii_start();
+    let line = line.trim_ascii_start();
     let has = |word: &[u8]| line.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word));
     line.starts_with(b"{") && (has(b"\"mcm\"") || has(b"\"mc\""))
 }

@@ -44,17 +44,6 @@ const BROKEN_OFF: &str = "the market's replay broke off";
 ///
 /// # Errors
 /// If its first line cannot be read. A later read error ends the replay and goes into the report.
-pub async fn replay_file(
-    caller: &Arc<Caller>,
-    source: &Source,
-    speed: Speed,
-    notes: &Arc<Notes>,
-    progress: &Progress<'_>,
-) -> io::Result<(FileReport, u64)> {
-    replay_surveyed(caller, source, Survey::of(source)?, &mut Selection::new(notes), speed, notes, progress).await
-}
-
-/// As [`replay_file`], for one of several files of a run.
 pub(super) async fn replay_surveyed(
     caller: &Arc<Caller>,
     source: &Source,

@@ -18,7 +18,6 @@ pub mod file;
 pub mod mirror;
 pub mod outcome;
 pub mod planner;
-#[doc(hidden)]
 pub mod play_money;
 pub mod report;
 pub mod run;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    lines::{LineKind, LineResult, distinct_scores},
+    trading::lines::{LineKind, LineResult, distinct_scores},
     types::{EventId, MarketDefinition, MarketResult, Minor, RunnerDefinition, RunnerId, WinFraction},
 };
 

@@ -269,7 +269,6 @@ const REPRODUCED_PERCENT_MIN: f64 = 99.0;
 ///
 /// # Errors
 /// Describes the first failed check.
-#[doc(hidden)]
 pub fn verdict(report: &Report) -> Result<(), String> {
     if !report.conserved {
         return Err("Money is not conserved; see the audit.".into());

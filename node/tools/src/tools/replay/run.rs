@@ -66,7 +66,6 @@ pub async fn run(
 }
 
 /// As [`run`], for files that have been found already.
-#[doc(hidden)]
 pub async fn run_inputs(
     exchange: Arc<dyn Exchange>,
     run: u64,

@@ -21,7 +21,6 @@ use std::{
 use clap::ValueEnum;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
-#[doc(hidden)]
 pub use sheet::{changes_direction, quoted};
 
 use self::sheet::{Field, Sheet};

@@ -14,7 +14,7 @@ use std::{
 };
 
 use serde::Serialize;
-use stakehold_actors::domain::decimals::Decimals;
+use stakehold_actors::domain::money::decimals::Decimals;
 
 use super::Period;
 use crate::protocol::json;
@@ -69,7 +69,6 @@ impl Field {
 }
 
 /// A user's text as a field that no spreadsheet runs. It is always quoted, because some split at semicolons.
-#[doc(hidden)]
 pub fn quoted(text: &str) -> String {
     let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
     // An apostrophe of the user's is escaped too, so that a program can always remove the first.
@@ -83,7 +82,6 @@ pub fn quoted(text: &str) -> String {
 }
 
 /// Unicode's `Bidi_Control` characters, and the deprecated controls for mirroring and shaping.
-#[doc(hidden)]
 pub fn changes_direction(c: char) -> bool {
     matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{206f}')
 }

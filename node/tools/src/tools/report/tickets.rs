@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    decimals::Decimals,
+    money::decimals::Decimals,
     sportsbook::{TicketId, TicketStatus},
     types::Minor,
 };

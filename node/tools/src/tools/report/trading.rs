@@ -6,8 +6,8 @@ use std::{
 };
 
 use stakehold_actors::domain::{
-    position,
     records::FillKind,
+    trading::position,
     types::{MarketId, OrderId, RunnerId},
 };
 

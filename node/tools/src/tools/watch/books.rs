@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    ladder::Tick,
     records::FillKind,
+    trading::ladder::Tick,
     types::{MarketStatus, Side},
 };
 

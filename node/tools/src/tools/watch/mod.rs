@@ -12,10 +12,8 @@
 mod alert;
 mod books;
 mod detectors;
-#[doc(hidden)]
 pub mod eval;
 mod event;
-#[doc(hidden)]
 pub mod live;
 mod positions;
 mod rings;

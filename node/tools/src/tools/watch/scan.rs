@@ -37,7 +37,7 @@ pub fn scan<L: AsRef<str>>(
     let mut spool = Spool { file: tempfile::tempfile().map_err(spool_failed)?, length: 0, cells: BTreeMap::new() };
     for (number, line) in (1_u64..).zip(lines) {
         let line = line.map_err(|error| format!("line {number} cannot be read: {error}"))?;
-        let line = line.as_ref().trim_start_matches('\u{feff}').trim();
+        let line = line.as_ref().trim();
         if !line.is_empty() {
             let event = Event::parse(line).map_err(|cause| format!("line {number} is not a JSON event: {cause}"))?;
             spool.push(&event).map_err(spool_failed)?;
@@ -66,7 +66,7 @@ struct Cell {
 impl Spool {
     fn push(&mut self, event: &Event) -> io::Result<()> {
         let cell = self.cells.entry(event.leaf.cell).or_default();
-        postcard::to_io(event, &mut cell.tail).map_err(io::Error::other)?;
+        cell.tail = stakehold_raft::plain::write(event, std::mem::take(&mut cell.tail));
         if cell.tail.len() >= CHUNK_BYTES {
             self.file.write_all(&cell.tail)?;
             cell.chunks.push_back((self.length, cell.tail.len()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
-use stakehold_actors::domain::{cases::Rule, types::Minor};
+use stakehold_actors::domain::{oversight::cases::Rule, types::Minor};
 
 use crate::tools::recording::printable;
 
@@ -27,7 +27,6 @@ pub struct Settings {
     /// Accounts that are never the subject of a case.
     pub exempt: BTreeSet<u64>,
     /// Also exempts the accounts from this number up. Only `dev` sets it.
-    #[doc(hidden)]
     #[serde(skip)]
     pub exempt_from: Option<u64>,
     /// If present, cases about other accounts ask for no hold.
@@ -62,7 +61,6 @@ impl Settings {
     /// # Errors
     /// The reason, as a clause, if `text` is not TOML, or a setting is unknown or out of range.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let text = text.trim_start_matches('\u{feff}');
         let settings: Self = toml::from_str(text).map_err(|error| {
             let line = error.span().map_or(1, |span| text.bytes().take(span.start).filter(|b| *b == b'\n').count() + 1);
             let is_fraction = error.message().contains("floating point");

@@ -22,7 +22,7 @@ pub struct ByLogs {
 /// Between an order and its cancel.
 #[derive(Debug, Default)]
 struct Race {
-    fundings: SmallVec<[Funding; 1]>,
+    fundings: SmallVec<Funding, 1>,
     /// When a node was first asked for the cancel, in virtual microseconds.
     cancel_asked_us: Option<u64>,
     /// When the market's cell first said that there is no such order.

@@ -13,7 +13,7 @@ use stakehold_actors::{
     api::{Principal, Request, Response},
     domain::{
         cell::Cell,
-        payments::{Flow, PaymentStatus},
+        money::payments::{Flow, PaymentStatus},
         types::AccountId,
     },
     shell::{Limits, kernel::Kernel},

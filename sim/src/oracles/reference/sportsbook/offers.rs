@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    options::NonRunners,
+    listing::options::NonRunners,
     sportsbook::{
         Derivation, EachWay, Exposure, FeedOdds, LegQuestion, LegRisk, LegTerms, OddsSource, Offer, PricedLeg,
         Reservation, RunnerRisk, TicketId,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    batch::BatchRefusal,
+    ordering::batch::BatchRefusal,
     sportsbook::{
         Exposure, HouseTotals, Leg, LegResult, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket,
         TicketId, TicketRequest, TicketStatus,

@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    catalogue::MarketState,
-    cross,
-    ladder::TICKS,
-    market_data::DepthView,
-    options::NonRunners,
-    order_details::OrderDetail,
-    starting_price::{Reconciliation, RunnerSp},
+    listing::{catalogue::MarketState, options::NonRunners},
+    ordering::{
+        order_details::OrderDetail,
+        starting_price::{Reconciliation, RunnerSp},
+    },
+    reads::{market_data::DepthView, views::RunnerView},
+    trading::{cross, ladder::TICKS},
     types::{MarketId, MarketStatus, Reference, RunnerId},
-    views::RunnerView,
 };
 
 use super::{

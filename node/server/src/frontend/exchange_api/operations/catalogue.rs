@@ -6,7 +6,7 @@ use std::{
 };
 
 use stakehold_actors::domain::{
-    catalogue::{LadderType, MarketRow, MarketState},
+    listing::catalogue::{LadderType, MarketRow, MarketState},
     types::{MarketId, Minor, RunnerId},
 };
 

@@ -13,9 +13,9 @@ use std::{
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        catalogue::MarketState,
-        cleared::ClearedMarket,
-        order_details::OrderDetail,
+        listing::catalogue::MarketState,
+        ordering::order_details::OrderDetail,
+        reads::cleared::ClearedMarket,
         types::{MarketId, Minor, Side},
     },
 };

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    lines::Handicap,
-    order_details::OrderDetail,
+    ordering::order_details::OrderDetail,
+    trading::lines::Handicap,
     types::{MarketId, Minor, OrderId, OrderView, Reference},
 };
 

@@ -1,6 +1,6 @@
 //! The operations that count a filter's markets by one attribute.
 
-use stakehold_actors::domain::catalogue::MarketRow;
+use stakehold_actors::domain::listing::catalogue::MarketRow;
 
 use super::{
     catalogue::{Category, Event},

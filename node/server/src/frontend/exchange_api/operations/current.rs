@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    catalogue::MarketState,
-    order_details::OrderDetail,
-    starting_price::{OrderType, SpTerms},
+    listing::catalogue::MarketState,
+    ordering::{
+        order_details::OrderDetail,
+        starting_price::{OrderType, SpTerms},
+    },
     types::{MarketId, MarketStatus, Minor, Persistence, Reference, RunnerId, Side},
 };
 

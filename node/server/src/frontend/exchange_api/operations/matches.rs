@@ -1,7 +1,7 @@
 //! The match projection of a book: an account's fills on one runner, singly or rolled up.
 
 use stakehold_actors::domain::{
-    order_details::OrderDetail,
+    ordering::order_details::OrderDetail,
     types::{Minor, Side},
 };
 

@@ -1,7 +1,7 @@
 //! The navigation menu: event types, their competitions as groups, events and markets.
 
 use serde::Serialize;
-use stakehold_actors::domain::catalogue::MarketRow;
+use stakehold_actors::domain::listing::catalogue::MarketRow;
 
 use super::{
     catalogue::Category,

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    starting_price::RunnerSp,
+    ordering::starting_price::RunnerSp,
+    reads::views::{BookView, RunnerBook},
     types::Minor,
-    views::{BookView, RunnerBook},
 };
 
 use super::common::PriceSize;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use stakehold_actors::{
     api::{MarketView, Request, Response},
     domain::{
-        market_data::RunnerPosition,
-        settlement::commission,
-        starting_price::SpTerms,
+        ordering::starting_price::SpTerms,
+        reads::market_data::RunnerPosition,
+        trading::settlement::commission,
         types::{MarketId, MarketStatus, Minor, RunnerId, Side},
     },
 };

@@ -6,12 +6,14 @@ use std::collections::BTreeSet;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        catalogue::MarketRow,
-        filters::{self, FILTER_VALUES_MAX},
-        order_details::OrderDetail,
-        paging::ROWS_MAX,
+        containers::paging::ROWS_MAX,
+        listing::{
+            catalogue::MarketRow,
+            filters::{self, FILTER_VALUES_MAX},
+            validation::NAME_CHARS_MAX,
+        },
+        ordering::order_details::OrderDetail,
         types::{EventId, MarketStatus},
-        validation::NAME_CHARS_MAX,
     },
 };
 

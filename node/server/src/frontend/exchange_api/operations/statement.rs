@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use stakehold_actors::{
     api::{AccountView, Request, Response},
     domain::{
-        cleared::{ClearedKey, ClearedMarket},
+        reads::cleared::{ClearedKey, ClearedMarket},
         types::Minor,
     },
 };

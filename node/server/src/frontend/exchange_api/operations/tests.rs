@@ -3,7 +3,7 @@
 use proptest::{prelude::*, sample::Index, test_runner::RngSeed};
 use serde_json::{Value, json};
 use stakehold_actors::domain::{
-    ladder::{TICKS, Tick},
+    trading::ladder::{TICKS, Tick},
     types::{MarketId, Minor},
 };
 

@@ -8,12 +8,11 @@ use tokio::{
 };
 
 use super::status::{Code, Failure};
+use crate::sys::text::BYTE_ORDER_MARK;
 
 pub const LINE_BYTES_MAX: usize = 64 << 10;
 /// The time to finish a line and, without a subscription, to send the next.
 pub const SILENCE_MAX: Duration = Duration::from_secs(15);
-/// .NET's writers start with this.
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The next line that is not blank. It ends with CRLF or LF.
 pub async fn next_line(input: &mut (impl AsyncBufRead + Unpin), may_idle: bool) -> Result<String, Failure> {
@@ -33,7 +32,8 @@ async fn find_start(input: &mut (impl AsyncBufRead + Unpin)) -> Result<(), Failu
         match input.fill_buf().await.unwrap_or_default().first() {
             None => return Err(Failure::disconnected()),
             Some(b'{') => return Ok(()),
-            Some(byte) if byte.is_ascii_whitespace() || BYTE_ORDER_MARK.contains(byte) => input.consume(1),
+            // .NET's writers start with the mark.
+            Some(byte) if byte.is_ascii_whitespace() || BYTE_ORDER_MARK.as_bytes().contains(byte) => input.consume(1),
             Some(_) => break,
         }
     }

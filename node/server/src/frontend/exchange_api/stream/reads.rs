@@ -5,13 +5,14 @@ use std::{sync::Arc, time::Duration};
 use stakehold_actors::{
     api::{AccountView, ApiError, OrdersPage, Principal, Request, Response},
     domain::{
-        catalogue::{MarketRow, MarketState},
-        events::Event,
-        filters::MarketFilter,
-        market_data::DepthView,
-        order_details::OrderDetail,
-        paging::{PAGE_MAX, Paged, ROWS_MAX},
-        starting_price::StartingPrices,
+        containers::paging::{PAGE_MAX, Paged, ROWS_MAX},
+        listing::{
+            catalogue::{MarketRow, MarketState},
+            events::Event,
+            filters::MarketFilter,
+        },
+        ordering::{order_details::OrderDetail, starting_price::StartingPrices},
+        reads::market_data::DepthView,
         types::{AccountId, EventId, MarketId, MarketStatus, OrderId},
     },
 };

@@ -2,11 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    catalogue::MarketState,
-    events::Event,
-    lines::{self, Handicap, LineResult},
+    listing::{catalogue::MarketState, events::Event},
+    reads::views::RunnerView,
+    trading::lines::{self, Handicap, LineResult},
     types::{MarketDefinition, MarketResult, RunnerId},
-    views::RunnerView,
 };
 
 use super::{Decimal, Id, Time};

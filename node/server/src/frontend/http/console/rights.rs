@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{Principal, Request, sportsbook::BookRequest},
     domain::{
-        admin::{AdminCommand, Policy, Role, Roles, StaffId},
-        protection::ProtectionChange,
+        oversight::{
+            admin::{AdminCommand, Policy, Role, Roles, StaffId},
+            protection::ProtectionChange,
+        },
         sportsbook::HouseTerms,
         types::{AccountId, MarketId, Minor, Reference},
     },

@@ -3,7 +3,7 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::batch::{Amendments, Batch},
+    domain::ordering::batch::{Amendments, Batch},
 };
 
 use super::{Route, call};

@@ -3,7 +3,7 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::cash_out::{CashOut, WHOLE_BP},
+    domain::ordering::cash_out::{CashOut, WHOLE_BP},
 };
 
 use super::{ACCOUNT, Route, call};

@@ -3,7 +3,10 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::{browse::Browse, filters::EventFilter, types::EventId},
+    domain::{
+        listing::{browse::Browse, filters::EventFilter},
+        types::EventId,
+    },
 };
 
 use super::{AFTER, Act, CURSOR, Parameter, ROWS_LIMIT, Route, Special, call, route};

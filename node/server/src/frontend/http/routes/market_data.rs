@@ -4,7 +4,7 @@ use hyper::Method;
 use stakehold_actors::{
     api::Request,
     domain::{
-        market_data::{HistoryQuery, TradesQuery},
+        reads::market_data::{HistoryQuery, TradesQuery},
         types::RunnerId,
     },
 };

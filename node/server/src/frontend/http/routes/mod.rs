@@ -134,11 +134,8 @@ pub enum Special {
     Log(LogRoute),
     Payments(PaymentRoute),
     Audit,
-    #[doc(hidden)]
     Site(site::SiteRoute),
-    #[doc(hidden)]
     Person(site::PersonRoute),
-    #[doc(hidden)]
     Corrections(corrections::CorrectionRoute),
 }
 

@@ -59,10 +59,7 @@ pub(super) const REPLACE: Route = call(
         let body = input.json::<changes::Replace>()?;
         let (account, reference) = (input.acting(body.account)?, input.reference(body.reference));
         let (market, order, price) = (input.market()?, input.order()?, body.price);
-        Ok(match body.market_version {
-            None => Request::Replace { account, market, order, price, reference },
-            Some(market_version) => Request::ReplaceWith { account, market, order, price, reference, market_version },
-        })
+        Ok(Request::replace(account, market, order, price, reference, body.market_version))
     },
 )
 .body::<changes::Replace>()

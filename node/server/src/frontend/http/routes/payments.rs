@@ -4,7 +4,7 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        payments::{Flow, PaymentNumber, PaymentQuery, Provider, StaffStep},
+        money::payments::{Flow, PaymentNumber, PaymentQuery, Provider, StaffStep},
         types::AccountId,
     },
 };

@@ -3,7 +3,7 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::protection::{LimitKey, ProtectionChange},
+    domain::oversight::protection::{LimitKey, ProtectionChange},
 };
 
 use super::{Input, Route, call};

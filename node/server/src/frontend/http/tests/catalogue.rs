@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        market_data::TradesPage,
+        reads::market_data::TradesPage,
         types::{OrderId, OrderView},
     },
 };
@@ -26,7 +26,7 @@ async fn bad_input_names_its_cause_and_reaches_no_backend() {
         ("markets?statuses=open,shut", "`SUSPENDED`"),
         ("markets?sports=golf", "`sports` does not fit"),
         ("markets?in_play=2", "`true` or `false`"),
-        ("markets?text=100%", "`%25`"),
+        ("markets?text=100%ff", "`%25`"),
         ("markets?text=%ff", "UTF-8"),
         ("markets?text=a&text=b", "twice"),
         ("markets?from=1811808000", "milliseconds"),

@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        batch::{BATCH_MAX, CHANGES_MAX},
         cell::MAX_HEARTBEAT_MS,
         market::{BET_DELAY_MAX_S, RUNNERS_MAX},
-        settlement::WHOLE_FACTOR,
+        money::wallet::MAX_BALANCE,
+        ordering::batch::{BATCH_MAX, CHANGES_MAX},
+        trading::settlement::WHOLE_FACTOR,
         types::AccountId,
-        wallet::MAX_BALANCE,
     },
 };
 

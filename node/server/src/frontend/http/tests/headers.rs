@@ -90,17 +90,16 @@ async fn an_idempotency_key_that_cannot_be_honoured_is_an_error() {
 #[tokio::test]
 async fn metrics_come_in_the_preferred_format() {
     let served = served().await;
-    for (accept, is_text, has_old_name) in [
-        ("*/*", false, true),
-        ("application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1", false, true),
-        ("text/plain;version=0.0.4;q=1, */*;q=0.1", true, true),
-        ("text/plain", true, false),
+    for (accept, is_text) in [
+        ("*/*", false),
+        ("application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1", false),
+        ("text/plain;version=0.0.4;q=1, */*;q=0.1", true),
+        ("text/plain", true),
     ] {
         let answer = ask_with(&served, &format!("Accept: {accept}"), "GET", "/metrics", "").await;
         let has = |line| answer.body.lines().any(|found| found == line);
         assert_eq!(answer.header("content-type").unwrap().starts_with("text/plain"), is_text, "{accept}");
         assert_eq!((has("# TYPE stakehold_fsyncs_total counter"), has("# EOF")), (is_text, !is_text), "{accept}");
-        assert_eq!(has(r#"stakehold_outbox_age_ms{cell="3"} 1500"#), has_old_name, "{accept}");
         assert!(has(r#"stakehold_outbox_age_seconds{cell="3"} 1.5"#), "{accept}");
     }
 }

@@ -6,8 +6,8 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::Principal,
     domain::{
-        admin::{Role, Roles},
-        ledger::{Account, Posting},
+        money::ledger::{Account, Posting},
+        oversight::admin::{Role, Roles},
         records::Record,
         types::AccountId,
     },
@@ -81,8 +81,8 @@ impl Filter {
 }
 
 /// The distinct accounts that own some part of a record.
-pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
-    let mut owners = SmallVec::<[AccountId; 2]>::new();
+pub(super) fn owners(record: &Record) -> SmallVec<AccountId, 2> {
+    let mut owners = SmallVec::<AccountId, 2>::new();
     match record {
         Record::Order { account, .. }
         | Record::Account { account, .. }

@@ -110,7 +110,7 @@ impl EventStream {
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub event: Event,
-    owners: SmallVec<[AccountId; 2]>,
+    owners: SmallVec<AccountId, 2>,
     /// The stored size.
     pub bytes: usize,
     /// Filled by the first reader that needs it.

@@ -5,7 +5,7 @@ use std::{net::IpAddr, sync::atomic::Ordering::Relaxed, time::Duration};
 use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
-    domain::{
+    domain::oversight::{
         login::{Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, NameKey, UserName},
         person::PersonAction,
     },

@@ -3,8 +3,12 @@
 use stakehold_actors::{
     api::{ApiError, Principal},
     domain::{
-        admin::{Role, Roles},
-        login::{Asker, Digest, Grant, Holder, KEYS_MAX, Key, KeyKind, LoginAction, LoginOutcome, Profile, UserName},
+        oversight::{
+            admin::{Role, Roles},
+            login::{
+                Asker, Digest, Grant, Holder, KEYS_MAX, Key, KeyKind, LoginAction, LoginOutcome, Profile, UserName,
+            },
+        },
         types::AccountId,
     },
     shell::ACCOUNT_READERS,

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
-    domain::login::{
+    domain::oversight::login::{
         Digest, FACTORS_MAX, FactorKind, Holder, Key, LoginAction, LoginOutcome, LoginQuery, LoginRequest,
     },
 };

@@ -4,7 +4,7 @@
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
-use stakehold_actors::domain::login::{Digest, Factor, FactorKind, FactorUse, Holder, Secret, UserName};
+use stakehold_actors::domain::oversight::login::{Digest, Factor, FactorKind, FactorUse, Holder, Secret, UserName};
 use webauthn_rs::prelude::{SecurityKey, Url, Uuid, Webauthn, WebauthnBuilder};
 
 const NAME: &str = "Stakehold";
@@ -31,7 +31,7 @@ impl Passkeys {
     /// The authenticators behind `factors` are excluded.
     pub fn start_enrolment(&self, holder: Holder, user: &UserName, factors: &[Factor]) -> Option<Ceremony> {
         let known = Some(credentials(factors).map(|(_, credential)| credential.cred_id().clone()).collect());
-        let handle = Digest::of(&postcard::to_stdvec(&holder).ok()?);
+        let handle = Digest::of(&postcard::to_vec(&holder).ok()?);
         let (handle, name) = (Uuid::from_slice(&handle.0[..16]).ok()?, user.as_str());
         let (mut options, state) = self.0.start_securitykey_registration(handle, name, name, known, None, None).ok()?;
         // Chromium refuses the library's `credProtect` unless user verification is required.

@@ -1,4 +1,4 @@
-//! Registration and the recovery of a password, by links in mail. [`stakehold_actors::domain::person`] has the steps.
+//! Registration and the recovery of a password, by links in mail. [`stakehold_actors::domain::oversight::person`] has the steps.
 //!
 //! Until it is confirmed, a registration exists only in its link, encrypted. A request that names an address is answered
 //! before the address is looked up, so neither the answer nor its time tells whether it is known.
@@ -10,9 +10,11 @@ use chacha20poly1305::{KeyInit as _, XChaCha20Poly1305, aead::Aead as _};
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
-        login::{Asker, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, NameKey, UserName},
-        person::{Details, PersonAction, Registration},
-        protection::Period,
+        oversight::{
+            login::{Asker, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, NameKey, UserName},
+            person::{Details, PersonAction, Registration},
+            protection::Period,
+        },
         types::{AccountId, Minor, Refusal},
     },
 };
@@ -171,7 +173,7 @@ impl Api {
     async fn seal(&self, registration: &Registration) -> Result<String, ApiError> {
         let words = [(); 3].map(|()| self.entropy.next_u64().to_le_bytes());
         let nonce: [u8; 24] = std::array::from_fn(|at| words[at / 8][at % 8]);
-        let plain = postcard::to_stdvec(&(self.clock.now_ms() + LINK_MS, registration)).expect("plain data");
+        let plain = postcard::to_vec(&(self.clock.now_ms() + LINK_MS, registration)).expect("plain data");
         let sealed = self.cipher().await?.encrypt(&nonce.into(), &*plain).expect("the text is short");
         Ok(URL_SAFE_NO_PAD.encode([&nonce[..], &sealed].concat()))
     }

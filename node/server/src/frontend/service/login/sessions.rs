@@ -13,8 +13,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{ApiError, Principal},
     domain::{
-        admin::Standing,
-        login::{Digest, Grant, Holder, KeyKind, LoginAction, LoginOutcome, LoginQuery, LoginRequest, LoginView},
+        oversight::{
+            admin::Standing,
+            login::{Digest, Grant, Holder, KeyKind, LoginAction, LoginOutcome, LoginQuery, LoginRequest, LoginView},
+        },
         types::Refusal,
     },
 };

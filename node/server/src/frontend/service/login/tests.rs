@@ -6,9 +6,11 @@ use std::{
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        admin::{AdminCommand, ApprovalId, Policy, Roles},
-        login::{Digest, FactorKind, SESSION_MS, Secret},
-        payments::PaymentNumber,
+        money::payments::PaymentNumber,
+        oversight::{
+            admin::{AdminCommand, ApprovalId, Policy, Roles},
+            login::{Digest, FactorKind, SESSION_MS, Secret},
+        },
         types::{Minor, Reference},
     },
 };

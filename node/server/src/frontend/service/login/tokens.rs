@@ -2,8 +2,10 @@
 //! secret is 256 random bits in hex. Any node can tell from the text which cell has its hash.
 
 use stakehold_actors::domain::{
-    admin::StaffId,
-    login::{Digest, Holder},
+    oversight::{
+        admin::StaffId,
+        login::{Digest, Holder},
+    },
     types::AccountId,
 };
 use stakehold_raft::seam::Entropy;
@@ -13,7 +15,6 @@ use crate::frontend::service::auth;
 pub const SESSION: &str = "sh_ses_";
 pub const API_KEY: &str = "sh_key_";
 pub const RESET_CODE: &str = "sh_reset_";
-#[doc(hidden)]
 pub const RECOVERY_CODE: &str = "sh_recover_";
 /// Stands for a correct password until the second factor arrives.
 pub const TICKET: &str = "sh_login_";

@@ -252,7 +252,7 @@ impl fmt::Display for Report {
 
 #[cfg(test)]
 mod tests {
-    use stakehold_actors::domain::{ladder::Tick, types::MarketId};
+    use stakehold_actors::domain::{trading::ladder::Tick, types::MarketId};
 
     use super::*;
 

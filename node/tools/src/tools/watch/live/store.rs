@@ -59,7 +59,7 @@ pub fn load(path: &Path) -> Result<Option<Saved>, WatchError> {
 
 pub fn save(path: &Path, saved: &Saved) -> Result<(), WatchError> {
     let start = MAGIC.len() + size_of::<u64>();
-    let mut bytes = postcard::to_extend(saved, vec![0; start]).expect("plain data");
+    let mut bytes = stakehold_raft::plain::write(saved, vec![0; start]);
     let header = [MAGIC, &checksum(&bytes[start..], LAYOUT)].concat();
     bytes[..start].copy_from_slice(&header);
     files::replace(path, &bytes, files::SECRET)

@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use stakehold_actors::domain::{
-    catalogue::MarketState,
-    cleared::ClearedAmounts,
-    events::Event,
-    order_details::{BetOutcome, OrderDetail},
-    starting_price::{OrderType, SpTerms},
+    listing::{catalogue::MarketState, events::Event},
+    ordering::{
+        order_details::{BetOutcome, OrderDetail},
+        starting_price::{OrderType, SpTerms},
+    },
+    reads::cleared::ClearedAmounts,
     types::{MarketDefinition, Minor, Persistence, Reference, RunnerId, Side},
 };
 

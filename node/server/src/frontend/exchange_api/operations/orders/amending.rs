@@ -4,7 +4,7 @@ use crate::protocol::order_pages::Orders;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        batch::{Amendment, Amendments, CHANGES_MAX},
+        ordering::batch::{Amendment, Amendments, CHANGES_MAX},
         types::{MarketId, Minor, OrderId, Persistence, Reference},
     },
 };

@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use stakehold_actors::domain::{
-    batch::{BatchOrder, NewOrder},
-    ladder::Tick,
-    order_details::{ORDER_REF_MAX, OrderRefs, STRATEGY_REF_MAX},
-    starting_price::{OrderType, SpTerms},
+    ordering::{
+        batch::{BatchOrder, NewOrder},
+        order_details::{ORDER_REF_MAX, OrderRefs, STRATEGY_REF_MAX},
+        starting_price::{OrderType, SpTerms},
+    },
+    trading::ladder::Tick,
     types::{Minor, OrderView, Persistence, Reference, RunnerId, Side},
 };
 

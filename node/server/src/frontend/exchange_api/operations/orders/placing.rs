@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
-        batch::{BATCH_MAX, Batch, BatchOrder, BatchRefusal},
+        ordering::batch::{BATCH_MAX, Batch, BatchOrder, BatchRefusal},
         types::{MarketStatus, OrderView},
     },
 };

@@ -8,8 +8,7 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
-        batch::CHANGES_MAX,
-        starting_price::OrderType,
+        ordering::{batch::CHANGES_MAX, starting_price::OrderType},
         types::{OrderId, OrderView, Reference, Refusal, Side},
     },
 };

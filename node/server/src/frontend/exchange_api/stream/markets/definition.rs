@@ -2,10 +2,12 @@
 
 use serde::Serialize;
 use stakehold_actors::domain::{
-    catalogue::{LadderType, MarketState},
-    events::Event,
-    options::NonRunners,
-    starting_price::Reconciliation,
+    listing::{
+        catalogue::{LadderType, MarketState},
+        events::Event,
+        options::NonRunners,
+    },
+    ordering::starting_price::Reconciliation,
     types::{MarketStatus, RunnerId},
 };
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Not, sync::Arc};
 
 use serde::Serialize;
 use stakehold_actors::domain::{
-    events::Event,
+    listing::events::Event,
     types::{Minor, RunnerId},
 };
 

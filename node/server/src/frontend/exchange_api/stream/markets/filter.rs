@@ -1,10 +1,12 @@
 //! Applies a market filter. Pure.
 
 use stakehold_actors::domain::{
-    catalogue::{MarketFlags, MarketRow, MarketState},
-    events::Event,
+    listing::{
+        catalogue::{MarketFlags, MarketRow, MarketState},
+        events::Event,
+    },
+    reads::views::MarketSummary,
     types::EventId,
-    views::MarketSummary,
 };
 
 use crate::frontend::exchange_api::{

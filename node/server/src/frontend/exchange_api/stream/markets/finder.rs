@@ -8,8 +8,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        catalogue::MarketState,
-        events::Event,
+        listing::{catalogue::MarketState, events::Event},
         records::Record,
         types::{EventId, MarketId, Refusal},
     },

@@ -3,12 +3,14 @@
 use std::sync::{Arc, OnceLock};
 
 use stakehold_actors::domain::{
-    catalogue::MarketState,
-    cross,
-    market_data::DepthView,
-    starting_price::{Reconciliation, RunnerSp, StartingPrices},
+    listing::catalogue::MarketState,
+    ordering::starting_price::{Reconciliation, RunnerSp, StartingPrices},
+    reads::{
+        market_data::DepthView,
+        views::{BookView, MarketDelta},
+    },
+    trading::cross,
     types::Minor,
-    views::{BookView, MarketDelta},
 };
 
 use crate::{

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, btree_map::Entry};
 
 use stakehold_actors::domain::{
-    order_details::OrderFacts,
+    ordering::order_details::OrderFacts,
     records::Fill,
     types::{AccountId, MarketId, Minor, OrderId, OrderView},
 };

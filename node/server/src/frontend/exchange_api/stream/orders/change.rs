@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Not};
 
 use serde::{Serialize, Serializer};
 use stakehold_actors::domain::{
-    starting_price::{OrderType, SpTerms},
+    ordering::starting_price::{OrderType, SpTerms},
     types::{AccountId, MarketId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 

@@ -15,8 +15,8 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        catalogue::MarketState,
-        order_details::OrderFacts,
+        listing::catalogue::MarketState,
+        ordering::order_details::OrderFacts,
         records::Record,
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },

@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 use stakehold_actors::domain::{
-    order_details::{OrderDetail, OrderFacts},
+    ordering::order_details::{OrderDetail, OrderFacts},
     records::Fill,
     types::{Minor, OrderView},
 };
@@ -12,7 +12,7 @@ pub struct Order {
     pub view: OrderView,
     pub facts: OrderFacts,
     /// After any reduction, lowest price first. Empty if the bet is void.
-    pub matched: SmallVec<[(u32, Minor); 1]>,
+    pub matched: SmallVec<(u32, Minor), 1>,
     /// The position of the latest fill among its runner's.
     last_fill: Option<u32>,
 }

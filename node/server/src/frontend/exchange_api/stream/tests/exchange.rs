@@ -11,20 +11,24 @@ use std::{
 use futures::{FutureExt as _, StreamExt as _, channel::mpsc, future::BoxFuture};
 use stakehold_actors::{
     api::{
-        ApiError, Call, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response,
+        ApiError, Call, Details, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response,
         journal::{JournalError, JournalRead},
     },
     domain::{
-        batch::{Batch, BatchOrder},
-        catalogue::Catalogue,
+        archive::filed_details::Selection,
         cell::Cell,
         command::{Command, Effect, Fund, Instruction, Verdict},
-        filed_details::Selection,
+        containers::paging::Paged,
         format,
-        login::{Digest, Key, KeyKind, LoginOutcome, LoginRequest, LoginView, Network, Session},
-        options::{MarketOptions, NonRunners},
-        order_details::{OrderDetail, OrderRefs},
-        paging::Paged,
+        listing::{
+            catalogue::Catalogue,
+            options::{MarketOptions, NonRunners},
+        },
+        ordering::{
+            batch::{Batch, BatchOrder},
+            order_details::{OrderDetail, OrderRefs},
+        },
+        oversight::login::{Digest, Key, KeyKind, LoginOutcome, LoginRequest, LoginView, Network, Session},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, Reference, Refusal, RunnerId,
             Side,
@@ -45,7 +49,7 @@ use crate::frontend::{
     fake::{Counting, ManualClock},
     service::{
         Api,
-        backend::{Backend, ClusterInfo, Defined, DetailedFeed, Gauges, JournalSource, MarketFeed},
+        backend::{Backend, ClusterInfo, Defined, Gauges, JournalSource, MarketFeed},
         limits::Limits,
     },
 };
@@ -230,18 +234,20 @@ fn answer(cell: &Cell, request: Request) -> Option<Response> {
 }
 
 impl Backend for Exchange {
-    fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
+    fn call(&self, call: Call, _: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         self.later(3, |this| {
-            this.cell(|cell| answer(cell, call.request)).ok_or(ApiError::Refused(Refusal::UnknownMarket))
+            let response =
+                this.cell(|cell| answer(cell, call.request)).ok_or(ApiError::Refused(Refusal::UnknownMarket))?;
+            Ok((response, Details::default()))
         })
     }
 
-    fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
+    fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
         self.later(1, move |this| {
             let (feed, deltas) = mpsc::unbounded();
             this.feeds.lock().unwrap().push((market, feed));
             let image = this.cell(|cell| (cell.book(market).unwrap(), cell.market_state(market).map(Arc::new)));
-            Ok(DetailedFeed {
+            Ok(MarketFeed {
                 image,
                 deltas: deltas.then(|delta| sleep(Duration::from_millis(1)).map(|()| Ok(delta))).boxed(),
             })
@@ -269,10 +275,6 @@ impl Backend for Exchange {
             ..LoginView::default()
         };
         self.later(1, |_| Ok(LoginOutcome::View(view.into())))
-    }
-
-    fn feed(&self, _: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
-        unreachable!()
     }
 
     fn principal(&self, _: &[u8; 32]) -> Option<Principal> {

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use stakehold_actors::domain::{
-    catalogue::{Catalogue, MarketFlags},
     command::Command,
-    events::{Category, Event},
+    listing::{
+        catalogue::{Catalogue, MarketFlags},
+        events::{Category, Event},
+    },
     types::{EventId, Side},
 };
 use tokio::time::sleep;

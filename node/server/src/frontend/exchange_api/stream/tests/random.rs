@@ -7,13 +7,15 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::NewOrder,
     domain::{
-        batch::BatchOrder,
-        catalogue::{Catalogue, MarketFlags},
         command::{Command, Instruction, Replacement, WhichOrder},
-        cross,
+        listing::catalogue::{Catalogue, MarketFlags},
         market::Market,
-        order_details::{OrderDetail, OrderRefs},
-        starting_price::OrderType,
+        ordering::{
+            batch::BatchOrder,
+            order_details::{OrderDetail, OrderRefs},
+            starting_price::OrderType,
+        },
+        trading::cross,
         types::{MarketId, MarketResult, MarketStatus, Minor, Persistence, Reference, RunnerId, Side, WinFraction},
     },
 };

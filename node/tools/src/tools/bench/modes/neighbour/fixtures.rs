@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use hyper::Method;
 use serde_json::{Value, json};
-use stakehold_actors::domain::{ladder::Tick, types::AccountId};
+use stakehold_actors::domain::{trading::ladder::Tick, types::AccountId};
 
 use super::{Bench, forms};
 use crate::{

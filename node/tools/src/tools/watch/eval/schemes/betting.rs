@@ -1,6 +1,6 @@
 //! Schemes in a recorded market. Cheats act just after recorded trades, and judge a price by the traded ones.
 
-use stakehold_actors::domain::{ladder::Tick, types::Side};
+use stakehold_actors::domain::{trading::ladder::Tick, types::Side};
 
 use super::{Cheat, chance_of, price_of};
 use crate::tools::{

@@ -1,0 +1,52 @@
+//! Decides whether staff pay a customer's withdrawal.
+
+use futures::future::try_join_all;
+
+use super::{Leaders, cell::CellLeader, direct, formats};
+use crate::{
+    api::ApiError,
+    domain::{
+        format::{PAYMENT_SAFEGUARDS, UNPAID_WITHDRAWALS},
+        money::payments::StaffTerms,
+        oversight::admin::{AdminOutcome, AdminQuery, AdminRequest},
+    },
+    shell::failure::Failure,
+};
+
+const UNDECIDED: &str = "Withdrawals are paused until the operator sets `payments.staff_payouts`. Earlier ones were paid \
+                         outside the exchange, so this one could be paid twice. Nothing was debited.";
+
+/// The terms on which staff pay, or `None` if they do not. A retry passes where a new withdrawal would be refused,
+/// because its verdict is stored.
+pub async fn terms(leaders: &Leaders, leader: &CellLeader, is_retry: bool) -> Result<Option<StaffTerms>, Failure> {
+    let Some(terms) = leader.limits.staff_payouts else { return Ok(None) };
+    let is_default = leader.limits.staff_payouts_by_default;
+    // Until then a node of the previous release may lead, and its default is off.
+    let needed = if is_default { UNPAID_WITHDRAWALS } else { PAYMENT_SAFEGUARDS };
+    if formats::current(&leader.replica, needed).await? < needed {
+        tracing::warn!(cell = %leader.replica.id, "staff pay withdrawals only from format {needed} on");
+        return Ok(None);
+    }
+    if is_default && !is_retry && has_unpaid_withdrawals(leaders).await? {
+        tracing::warn!(
+            "a withdrawal was refused: set `payments.staff_payouts` to true if no job pays them, or else to false"
+        );
+        return Err(ApiError::Invalid(UNDECIDED.into()).into());
+    }
+    Ok(Some(terms))
+}
+
+/// Asks every cell once. Without the setting, no customer can change the answer.
+async fn has_unpaid_withdrawals(leaders: &Leaders) -> Result<bool, Failure> {
+    if let Some(known) = leaders.has_unpaid_withdrawals.get() {
+        return Ok(*known);
+    }
+    let ask =
+        async |cell| match direct::request(leaders, &AdminRequest::Read(cell, AdminQuery::UnpaidWithdrawals)).await {
+            Ok(AdminOutcome::UnpaidWithdrawals(Some(has_any))) => Ok(has_any),
+            // The cell has no leader, or is about to be raised.
+            _ => Err(Failure::UNAVAILABLE),
+        };
+    let answers = try_join_all(leaders.router.cells.all().map(ask)).await?;
+    Ok(*leaders.has_unpaid_withdrawals.get_or_init(|| answers.contains(&true)))
+}
