@@ -126,7 +126,7 @@ impl History {
     }
 
     /// Closed volumes that may not be on this node's disk.
-    pub fn unsaved(&self) -> impl Iterator<Item = (u32, &Bytes)> {
+    pub(crate) fn unsaved(&self) -> impl Iterator<Item = (u32, &Bytes)> {
         self.unsaved.iter().map(|(number, volume)| (*number, volume))
     }
 
@@ -143,7 +143,7 @@ impl History {
     }
 
     /// Drops the volumes below `volume` from memory. They must be on this node's disk.
-    pub fn forget_before(&mut self, volume: u32) {
+    pub(crate) fn forget_before(&mut self, volume: u32) {
         self.unsaved = self.unsaved.split_off(&volume);
     }
 }

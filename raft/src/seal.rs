@@ -31,7 +31,7 @@ use crate::seam::Entropy;
 const NONCE_BYTES: usize = 24;
 const TAG_BYTES: usize = 16;
 /// Bytes that sealing adds to a piece.
-pub const OVERHEAD: usize = KeyId::BYTES + NONCE_BYTES + TAG_BYTES;
+pub(crate) const OVERHEAD: usize = KeyId::BYTES + NONCE_BYTES + TAG_BYTES;
 
 /// Seals with a keyring's current key, and opens with any of its keys. The default has no key.
 #[derive(Clone, Default)]
@@ -105,7 +105,7 @@ impl Sealer {
     ///
     /// # Panics
     /// If there is no [current](Self::current) key.
-    pub fn seal_file(&self, place: &Place<'_>, plain: &[u8]) -> Vec<u8> {
+    pub(crate) fn seal_file(&self, place: &Place<'_>, plain: &[u8]) -> Vec<u8> {
         let mut file = Vec::with_capacity(plain.len() + OVERHEAD + size_of::<u32>());
         self.seal(place, plain, &mut file);
         file.extend_from_slice(&crc32c::crc32c(&file).to_le_bytes());

@@ -259,7 +259,7 @@ impl GroupPlan {
     }
 
     /// The voters after the move that is under way.
-    pub fn moving_to(&self) -> Option<&BTreeSet<NodeId>> {
+    pub(crate) fn moving_to(&self) -> Option<&BTreeSet<NodeId>> {
         match &self.task.as_ref()?.kind {
             TaskKind::Move { to, .. } => Some(to),
             TaskKind::Split { .. } => None,
@@ -274,7 +274,7 @@ impl GroupPlan {
         self.voters.iter().copied().filter(|node| self.moving_to().is_some_and(|to| !to.contains(node)))
     }
 
-    pub fn has_replica_on(&self, node: NodeId) -> bool {
+    pub(crate) fn has_replica_on(&self, node: NodeId) -> bool {
         self.voters.contains(&node) || self.moving_to().is_some_and(|to| to.contains(&node))
     }
 

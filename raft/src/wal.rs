@@ -261,12 +261,12 @@ impl Wal {
 
     /// How long syncs have been continuously [slow](WalConfig::slow_sync). `None` unless the last or the current sync
     /// is slow.
-    pub fn slow_for(&self) -> Option<Duration> {
+    pub(crate) fn slow_for(&self) -> Option<Duration> {
         self.shared.slow_for()
     }
 
     /// Whether the disk was full at any point during the last `time`.
-    pub fn was_full_within(&self, time: Duration) -> bool {
+    pub(crate) fn was_full_within(&self, time: Duration) -> bool {
         self.shared.last_full().is_some_and(|at| at.elapsed() < time)
     }
 
@@ -292,12 +292,12 @@ impl Wal {
     /// Starts to replace the segments that hold anything not sealed with the current key: the log moves to a new
     /// segment, and unlinks those once no group is [pinning](Self::pinning) them. Does nothing on a full disk,
     /// without a spare segment, or if this has begun already.
-    pub fn rotate_key(&self) {
+    pub(crate) fn rotate_key(&self) {
         self.shared.rotate_key();
     }
 
     /// Number of segment files that need each key. `None` stands for batches in the clear.
-    pub fn segments_by_key(&self) -> BTreeMap<Option<KeyId>, u64> {
+    pub(crate) fn segments_by_key(&self) -> BTreeMap<Option<KeyId>, u64> {
         self.shared.segments_by_key()
     }
 
@@ -307,7 +307,7 @@ impl Wal {
     }
 
     /// Stops accepting records. Writes that are waiting for disk space fail.
-    pub fn begin_close(&self) {
+    pub(crate) fn begin_close(&self) {
         self.shared.begin_close();
     }
 

@@ -39,7 +39,7 @@ pub struct Entry<'a> {
 }
 
 /// Streams come to their bound sooner than in a real cluster: here they would never do.
-pub const CONGESTED_AT: usize = 128;
+pub(crate) const CONGESTED_AT: usize = 128;
 
 impl Books {
     /// Empty cells; `make` as the nodes make theirs.
@@ -72,7 +72,7 @@ impl Books {
     }
 
     /// What `to` has taken in of `from`, which has not heard of it yet.
-    pub fn unacknowledged(&self, from: CellId, to: CellId) -> Vec<Message> {
+    pub(crate) fn unacknowledged(&self, from: CellId, to: CellId) -> Vec<Message> {
         self.outgoing(from, to, 0..self.taken(from, to))
     }
 
@@ -98,7 +98,7 @@ pub fn final_tickets(cell: &Cell, account: AccountId, before: Option<u64>, limit
 }
 
 /// The records after a position, to the end of their volume, if there are any. The books keep all volumes in memory.
-pub fn journal_page(journal: &Journal, after: Position) -> Option<Page> {
+pub(crate) fn journal_page(journal: &Journal, after: Position) -> Option<Page> {
     let page = match journal.read(after, usize::MAX).ok()? {
         Read::Page(page) => page,
         Read::Closed { volume, start } => {

@@ -39,19 +39,19 @@ use crate::{
 /// Nothing went wrong.
 pub const OK: u8 = 0;
 /// What was compared is not the same.
-pub const DIFFERENT: u8 = 1;
+pub(crate) const DIFFERENT: u8 = 1;
 /// What was asked for cannot be meant.
 pub const USAGE: u8 = 2;
 /// Something that must never be, was.
-pub const SAFETY: u8 = 10;
+pub(crate) const SAFETY: u8 = 10;
 /// Something that must come about did not.
 pub const LIVENESS: u8 = 11;
 /// The code panicked.
-pub const CRASH: u8 = 12;
+pub(crate) const CRASH: u8 = 12;
 /// Something that must be tried was not.
-pub const UNREACHED: u8 = 14;
+pub(crate) const UNREACHED: u8 = 14;
 /// The same plan did not give the same trace.
-pub const NONDETERMINISM: u8 = 13;
+pub(crate) const NONDETERMINISM: u8 = 13;
 
 /// Runs whole clusters of the real node code under every fault, deterministically.
 #[derive(Debug, Parser)]

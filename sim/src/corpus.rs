@@ -41,7 +41,7 @@ pub struct Reach {
 
 /// The plans all of whose marks are reached, and whose mistake is guarded against, by those that stay: the
 /// largest go first.
-pub fn dispensable(plans: &[Reach]) -> Vec<String> {
+pub(crate) fn dispensable(plans: &[Reach]) -> Vec<String> {
     let mut by_size: Vec<&Reach> = plans.iter().collect();
     by_size.sort_by(|a, b| b.size.cmp(&a.size).then_with(|| a.name.cmp(&b.name)));
     let mut gone = Vec::new();

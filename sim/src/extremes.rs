@@ -18,7 +18,7 @@ use crate::rng::Rng;
 /// The same value with something in it that makes no sense, mostly under a reference of its own: under its
 /// old one it would only be told that the reference is taken. None if that does not fit its type, or is no
 /// change.
-pub fn twisted<T: Serialize + DeserializeOwned + PartialEq>(value: &T, rng: &mut Rng) -> Option<T> {
+pub(crate) fn twisted<T: Serialize + DeserializeOwned + PartialEq>(value: &T, rng: &mut Rng) -> Option<T> {
     let mut tree = serde_json::to_value(value).ok()?;
     let times = 1 + u64::from(rng.percent(20)) * (1 + rng.below(3));
     for _ in 0..times {
@@ -39,7 +39,7 @@ pub fn twisted<T: Serialize + DeserializeOwned + PartialEq>(value: &T, rng: &mut
 }
 
 /// A command of a client's or an operator's, twisted; what a node says itself it says as it should.
-pub fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Command> {
+pub(crate) fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Command> {
     Some(match command {
         Command::Execute { instruction, admission } => {
             Command::Execute { instruction: twisted(instruction, rng)?, admission: *admission }

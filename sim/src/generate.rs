@@ -47,7 +47,7 @@ const HARMED: u32 = 100;
 const LONG_DAY_MS: u64 = 120_000;
 
 /// The most lines that are asked of a statement at once on a thinned day, and at the end of one with thin links.
-pub const SHORT_STATEMENT: u32 = 64;
+pub(crate) const SHORT_STATEMENT: u32 = 64;
 
 /// What a person asked for; None leaves it to the scenario and the seed.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,12 @@ pub fn plan(scenario: &Scenario, seed: u64, wish: &Wish) -> Plan {
 }
 
 /// The same, with something changed before anything is made of it.
-pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(&mut Profile, &mut Rng)) -> Plan {
+pub(crate) fn plan_of(
+    scenario: &Scenario,
+    seed: u64,
+    wish: &Wish,
+    change: impl FnOnce(&mut Profile, &mut Rng),
+) -> Plan {
     let mut rng = Rng::new(seed);
     let mut profile = (scenario.make)(&mut rng);
     change(&mut profile, &mut rng);

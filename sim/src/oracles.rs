@@ -41,7 +41,7 @@ use crate::{
 
 /// Everybody who sees violations: the invariants, rest, and those that are named for what they watch.
 #[rustfmt::skip]
-pub const ORACLES: [&str; 21] = [
+pub(crate) const ORACLES: [&str; 21] = [
     "I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "L1",
     "Disk", "Raft", "Reference", "Gateway", "Linearizability", "Feed", "Journal", "Backup", "Format", "Crash",
     "Payments",
@@ -62,7 +62,7 @@ impl Violation {
     }
 
     /// What a panic of the machine says: its own assertions begin with the name of the invariant.
-    pub fn of_panic(payload: &(dyn Any + Send)) -> Self {
+    pub(crate) fn of_panic(payload: &(dyn Any + Send)) -> Self {
         let text = payload
             .downcast_ref::<String>()
             .map(String::as_str)
@@ -140,7 +140,7 @@ impl Oracles {
 
     /// Without the reference exchange, which sees nearly every mistake first: to learn which invariant
     /// a mistake breaks.
-    pub fn invariants(cells: Cells) -> Self {
+    pub(crate) fn invariants(cells: Cells) -> Self {
         Self { exchange: None, ..Self::new(cells) }
     }
 

@@ -117,18 +117,18 @@ const US_MAX: u64 = 60_000_000;
 impl Setup {
     /// # Panics
     /// Panics if the setup does not pass [`check`](Self::check).
-    pub fn grouping(&self) -> Grouping {
+    pub(crate) fn grouping(&self) -> Grouping {
         let cells = Cells::new(self.cells).expect("the plan was checked");
         Grouping::new(cells, self.groups.unwrap_or(self.cells)).expect("the plan was checked")
     }
 
     /// Whether nothing but faults gets in the way: nothing seldom happens, and nothing is narrow.
-    pub fn is_smooth(&self) -> bool {
+    pub(crate) fn is_smooth(&self) -> bool {
         self.seldom == 0 && !self.is_narrow()
     }
 
     /// Whether far less goes through at once than in a real cluster.
-    pub fn is_narrow(&self) -> bool {
+    pub(crate) fn is_narrow(&self) -> bool {
         self.tuning.pipes.is_some() || self.tuning.miniature || self.net.kb_per_s.is_some()
     }
 
@@ -231,7 +231,7 @@ impl Net {
     }
 
     /// Whether some frames, or copies of them, take longer than `most_us`.
-    pub fn has_late_frames(&self) -> bool {
+    pub(crate) fn has_late_frames(&self) -> bool {
         self.lost > 0 || self.duplicated > 0 || self.reordered > 0
     }
 }
@@ -316,7 +316,7 @@ pub fn calls(steps: &[Step]) -> impl Iterator<Item = (u64, &PlannedCall)> + Clon
 }
 
 /// The highest number of a call among these steps.
-pub fn last_call(steps: &[Step]) -> u64 {
+pub(crate) fn last_call(steps: &[Step]) -> u64 {
     calls(steps).map(|(_, call)| call.id).max().unwrap_or_default()
 }
 
@@ -371,13 +371,13 @@ impl Plan {
     }
 
     /// When the first fault begins; at once if [anything else](Setup::is_smooth) gets in the way.
-    pub fn calm_until(&self) -> u64 {
+    pub(crate) fn calm_until(&self) -> u64 {
         let fault = self.faults().find(|(_, fault)| fault.is_an_excuse());
         if self.setup.is_smooth() { fault.map_or(u64::MAX, |(at, _)| at) } else { 0 }
     }
 
     /// The longest election timeout of the node that has the shortest, at any time, in milliseconds.
-    pub fn quickest_election_ms(&self) -> u64 {
+    pub(crate) fn quickest_election_ms(&self) -> u64 {
         let retuned = self.faults().filter_map(|(_, fault)| match fault {
             Fault::Retune { election_ms: (_, most), .. } => Some(*most),
             _ => None,

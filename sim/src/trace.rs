@@ -40,7 +40,7 @@ impl Default for Trace {
 
 impl Trace {
     /// Writes every event as a line.
-    pub fn to_writer(out: Box<dyn io::Write>) -> Self {
+    pub(crate) fn to_writer(out: Box<dyn io::Write>) -> Self {
         Self { out: Some(out), ..Self::default() }
     }
 
@@ -89,7 +89,7 @@ impl Trace {
     }
 
     /// What was kept since this was last asked for.
-    pub fn take_kept(&mut self) -> Vec<Event> {
+    pub(crate) fn take_kept(&mut self) -> Vec<Event> {
         self.kept.as_mut().map(std::mem::take).unwrap_or_default()
     }
 

@@ -82,7 +82,7 @@ pub fn parse(text: &str) -> (Tree, &str) {
 }
 
 /// All values of a text that separates them with `;`, each with the text it was read from.
-pub fn parse_all(mut text: &str) -> Vec<(&str, Tree)> {
+pub(crate) fn parse_all(mut text: &str) -> Vec<(&str, Tree)> {
     let mut trees = Vec::new();
     loop {
         text = text.trim_start_matches([' ', ';']);

@@ -24,7 +24,7 @@ pub const CANCELS_EVERYWHERE: u16 = 4;
 pub const ASKS_FOR_LESS: u16 = 4;
 
 /// Older statement lines are archived instead of discarded.
-pub const STATEMENTS_ARE_FILED: u16 = 4;
+pub(crate) const STATEMENTS_ARE_FILED: u16 = 4;
 
 /// A final market's orders are archived instead of discarded, and settlement times are recorded.
 pub const ORDERS_ARE_FILED: u16 = 4;
@@ -64,10 +64,10 @@ pub const MARKET_OPTIONS: u16 = 11;
 pub const PLACE_REDUCTION: u16 = 11;
 
 /// An account's older refusals are evicted.
-pub const BOUNDED_REFUSALS: u16 = 11;
+pub(crate) const BOUNDED_REFUSALS: u16 = 11;
 
 /// A cell remembers which orders self-trade prevention cancelled for each order.
-pub const SELF_CANCELS: u16 = 11;
+pub(crate) const SELF_CANCELS: u16 = 11;
 
 /// A cell keeps a journal of [records](super::records).
 pub const JOURNAL: u16 = 11;
@@ -108,7 +108,7 @@ pub const FORECAST: u16 = 11;
 pub const PAYMENT_SAFEGUARDS: u16 = 12;
 
 /// Stricter rules for [approvals](super::oversight::admin) and [cases](super::oversight::cases).
-pub const OVERSIGHT_SAFEGUARDS: u16 = 12;
+pub(crate) const OVERSIGHT_SAFEGUARDS: u16 = 12;
 
 /// A market has [delay rules](super::ordering::delay), remembers a start that it missed, and takes a finishing order. A new
 /// covered market has the smaller [reserve](super::trading::reserve).
@@ -132,7 +132,7 @@ pub const BALANCED_PLACEMENT: u16 = 12;
 pub const LINES: u16 = 12;
 
 /// A cell keeps [matches](super::matches), and takes calls on all markets of an event.
-pub const MATCHES: u16 = 12;
+pub(crate) const MATCHES: u16 = 12;
 
 /// A cell knows [service keys](super::oversight::admin::ServiceKey) and the heartbeats of feeds.
 pub const SERVICE_KEYS: u16 = 12;

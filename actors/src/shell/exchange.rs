@@ -347,7 +347,7 @@ impl Exchange {
     }
 
     /// False if this node's replicas show that the cells cannot [revise](PaymentCommand::Revise) a deposit yet.
-    pub fn may_revise_payments(&self) -> bool {
+    pub(crate) fn may_revise_payments(&self) -> bool {
         let formats = self.replicas.iter().map(|replica| replica.read(crate::domain::cell::Cell::format));
         formats.max().is_none_or(|format| format >= crate::domain::format::PAYMENT_SAFEGUARDS)
     }
@@ -356,7 +356,7 @@ impl Exchange {
     ///
     /// # Errors
     /// See [`ApiError`].
-    pub async fn drive_payment(&self, command: PaymentCommand) -> Result<PaymentView, ApiError> {
+    pub(crate) async fn drive_payment(&self, command: PaymentCommand) -> Result<PaymentView, ApiError> {
         leader::direct::request(&self.leaders, &command).await.map_err(Failure::into_api)
     }
 
@@ -605,7 +605,7 @@ impl Exchange {
     }
 
     /// Whether a cell of a new cluster still has to be raised to its founding format.
-    pub fn awaits_founding_format(&self) -> bool {
+    pub(crate) fn awaits_founding_format(&self) -> bool {
         self.replicas.iter().any(|replica| replica.awaits_founding_format())
     }
 

@@ -77,7 +77,7 @@ impl Span {
     }
 
     /// Continues another node's trace.
-    pub fn remote_child(tracer: &Arc<dyn Tracer>, parent: SpanContext) -> Self {
+    pub(crate) fn remote_child(tracer: &Arc<dyn Tracer>, parent: SpanContext) -> Self {
         Self::open(tracer, (parent.trace_id, Some(parent.span_id)), "peer_request", true, Vec::new())
     }
 

@@ -119,7 +119,7 @@ impl Debts {
     }
 
     /// Waits behind the account's earlier callers until its debt is within its credit.
-    pub async fn until_repaid(&self, account: AccountId) {
+    pub(crate) async fn until_repaid(&self, account: AccountId) {
         let Some(queue) = self.accounts().debts.get(&account).map(|debt| debt.queue.clone()) else { return };
         let _first = queue.first.lock().await;
         while let Some(wait) = self.wait(account) {

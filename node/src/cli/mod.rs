@@ -121,7 +121,7 @@ pub fn run() -> ExitCode {
         Err(code) => return code,
     };
     let done = match cli.command {
-        Command::Dev(DevCommand { args, groups }) => dev::run_with(&args, groups),
+        Command::Dev(DevCommand { args, groups }) => dev::run(&args, groups),
         Command::Init(command) => command.run(),
         Command::Serve(args) => serve::run(&args),
         Command::Ctl(line) => return on_runtime(ctl::run_line(*line, &SystemEntropy)),

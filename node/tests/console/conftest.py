@@ -14,6 +14,10 @@ from exchange import Cluster, run_dev
 expect.set_options(timeout=30_000)
 
 
+def pytest_addoption(parser):
+    parser.addoption("--one-view", action="store_true", help="inspect each screen only narrow and light")
+
+
 @pytest.fixture(scope="session")
 def browser():
     flags = ["--no-proxy-server", "--host-resolver-rules=MAP localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
@@ -74,18 +78,21 @@ def visit(new_page):
 
 
 @pytest.fixture
-def inspect(tmp_path):
-    """Checks that a page is accessible, wide and narrow in both themes, and saves those images."""
-    directory = Path(os.environ.get("STAKEHOLD_SCREENSHOTS", tmp_path))
+def inspect(pytestconfig):
+    """Checks that a page is accessible, wide and narrow in both themes. STAKEHOLD_SCREENSHOTS keeps the images."""
+    directory = os.environ.get("STAKEHOLD_SCREENSHOTS")
+    all_views = list(itertools.product((1440, 390), ("light", "dark")))
+    views = [(390, "light")] if pytestconfig.getoption("one_view") else all_views
 
     def check(page, name):
         expect(page.locator("h1")).to_be_visible()
         expect(page.locator(".loading")).to_have_count(0)
         findings = []
-        for width, theme in itertools.product((1440, 390), ("light", "dark")):
+        for width, theme in views:
             page.set_viewport_size({"width": width, "height": 900})
             page.emulate_media(color_scheme=theme, reduced_motion="reduce")
-            page.screenshot(path=directory / f"{name}-{width}-{theme}.png", animations="disabled")
+            if directory:
+                page.screenshot(path=Path(directory, f"{name}-{width}-{theme}.png"), animations="disabled")
             if page.evaluate("document.documentElement.scrollWidth") > width:
                 findings.append((width, theme, "scrolls sideways"))
             # The ladders are alike, and their thousands of empty cells would take minutes.

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """record.py PROGRAM NAME [--late-node]: stores what a release writes as NAME.tar.gz, for `tests/process/released.rs`.
 
-The same story is told twice. The first telling ends up in snapshots, and the second only in the log. The archive holds
-the nodes' directories, a backup if the release can take one, and `expected.json` with calls and the release's answers.
-Its keys and tokens belong to this throwaway cluster only, and its certificates end after ten years.
+The same story is told twice. Snapshots are taken during the first telling, and the second is only in the log.
+The archive holds the nodes' directories, a backup if the release can take one, and `expected.json` with calls
+and the release's answers. Its keys and tokens belong to this throwaway cluster only, and its certificates end
+after ten years.
 
 With --late-node there are three nodes and no snapshots, and the third node starts after the first telling. A release
 that serves in format 1 until all its nodes have met then leaves bets of that format in the log.

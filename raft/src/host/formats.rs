@@ -42,7 +42,7 @@ impl Formats {
     }
 
     /// Makes this node found cells in the newest format that it and all reporting peers support.
-    pub fn found_in_newest(&self) {
+    pub(crate) fn found_in_newest(&self) {
         self.known().founding = self.own;
     }
 

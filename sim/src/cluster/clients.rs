@@ -43,7 +43,7 @@ use crate::{
 };
 
 /// Numbers of markets and orders in a plan are below this: they are those of calls.
-pub const SYMBOLS: u64 = 10_000_000;
+pub(crate) const SYMBOLS: u64 = 10_000_000;
 /// Of a hundred calls, those that somebody makes as well who may not.
 const INTRUDERS: u64 = 8;
 /// Marks the attempts of those.
@@ -69,7 +69,7 @@ pub struct Ask {
 
 impl Ask {
     /// Whoever asks has no right to.
-    pub fn intrudes(&self) -> bool {
+    pub(crate) fn intrudes(&self) -> bool {
         self.attempt & INTRUDER != 0
     }
 }
@@ -252,7 +252,7 @@ impl Clients {
     }
 
     /// Whether clocks or timers are not right all the time.
-    pub fn clocks_wrong(&self) -> bool {
+    pub(crate) fn clocks_wrong(&self) -> bool {
         self.clocks_wrong
     }
 
@@ -267,7 +267,7 @@ impl Clients {
     }
 
     /// Some of those, to name them.
-    pub fn unanswered(&self) -> impl Iterator<Item = &PlannedCall> {
+    pub(crate) fn unanswered(&self) -> impl Iterator<Item = &PlannedCall> {
         self.calls.values().filter(|call| call.began.is_some() && !call.done).map(|call| &call.planned)
     }
 
@@ -277,7 +277,7 @@ impl Clients {
     }
 
     /// Whether an attempt at this call had no answer in time.
-    pub fn gave_up(&self, call: u64) -> bool {
+    pub(crate) fn gave_up(&self, call: u64) -> bool {
         self.given_up.contains(&call)
     }
 
@@ -404,7 +404,7 @@ impl Clients {
     }
 
     /// Whether whoever made this attempt is still there for its answer.
-    pub fn waits_for(&self, attempt: u64) -> bool {
+    pub(crate) fn waits_for(&self, attempt: u64) -> bool {
         self.attempts.contains_key(&attempt)
     }
 

@@ -117,7 +117,7 @@ struct Progress {
 
 impl Coverage {
     /// A leader of these cells is about to die.
-    pub fn died(&mut self, books: &Books, leads: &[CellId]) {
+    pub(crate) fn died(&mut self, books: &Books, leads: &[CellId]) {
         let mut moments = BTreeSet::new();
         for cell in leads.iter().copied().filter(|cell| *cell != CellId::META) {
             for other in books.cells.all().filter(|other| *other != cell) {
@@ -143,7 +143,7 @@ impl Coverage {
     }
 
     /// An entry is committed.
-    pub fn hear(&mut self, entry: &Entry<'_>) {
+    pub(crate) fn hear(&mut self, entry: &Entry<'_>) {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             match (item, outcome) {
                 (Item::Command(command), Outcome::Verdict(verdict)) => self.command(entry, command, verdict),
@@ -210,7 +210,7 @@ impl Coverage {
 
     /// The different orders in which the steps of an instruction came, with changes of leader and words about its
     /// market between them, as hashes.
-    pub fn interleavings(&self) -> BTreeSet<u64> {
+    pub(crate) fn interleavings(&self) -> BTreeSet<u64> {
         self.instructions.values().map(|progress| progress.hash).collect()
     }
 }

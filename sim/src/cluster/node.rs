@@ -155,7 +155,7 @@ impl fmt::Debug for Life {
 pub const FILING: Filing = Filing { lines: 8, volume_bytes: 2_000 };
 
 /// Settlements take few accounts a step, so that much gets in between.
-pub fn empty_cell(id: CellId, cells: Cells) -> Cell {
+pub(crate) fn empty_cell(id: CellId, cells: Cells) -> Cell {
     Cell::with_settlement_step(id, cells, 3).filing(FILING)
 }
 
@@ -205,7 +205,7 @@ impl SimNode {
     }
 
     /// Its disk does something else from now on.
-    pub fn set_disk(&mut self, now: u64, faults: Faults, usual: &Faults) {
+    pub(crate) fn set_disk(&mut self, now: u64, faults: Faults, usual: &Faults) {
         let slow = (faults.sync_delay != usual.sync_delay).then_some(faults.sync_delay.1.as_micros() as u64);
         if let Some(us) = std::mem::replace(&mut self.slow_sync_us, slow) {
             self.slow_until = self.slow_until.max(now + us);
@@ -216,7 +216,7 @@ impl SimNode {
     }
 
     /// Whether nothing has to wait for its disk longer than usual.
-    pub fn disk_keeps_up(&self, now: u64) -> bool {
+    pub(crate) fn disk_keeps_up(&self, now: u64) -> bool {
         self.capacity.is_none() && self.slow_sync_us.is_none() && now >= self.slow_until
     }
 
@@ -231,7 +231,7 @@ impl SimNode {
     }
 
     /// Whether its clock is right.
-    pub fn has_the_time(&self) -> bool {
+    pub(crate) fn has_the_time(&self) -> bool {
         self.ahead_ms.load(Ordering::Relaxed) == 0
     }
 
@@ -396,17 +396,17 @@ impl Life {
         &self.plug
     }
 
-    pub fn clock_ms(&self) -> u64 {
+    pub(crate) fn clock_ms(&self) -> u64 {
         let _inside = self.runtime.as_ref().map(Runtime::enter);
         self.clock.now_ms()
     }
 
     /// What its clock says at this moment of the run, even if it has not lived until then.
-    pub fn clock_ms_at(&self, now_us: u64) -> u64 {
+    pub(crate) fn clock_ms_at(&self, now_us: u64) -> u64 {
         self.clock_ms() + now_us.saturating_sub(self.clock_us()) / 1_000
     }
 
-    pub fn take_answers(&self) -> Vec<Answer> {
+    pub(crate) fn take_answers(&self) -> Vec<Answer> {
         std::mem::take(&mut lock(&self.left.answers))
     }
 
@@ -434,7 +434,7 @@ impl Life {
     }
 
     /// What those who follow were told. None: that the feed has ended.
-    pub fn take_fed(&self) -> Vec<(MarketId, Option<FeedEvent>)> {
+    pub(crate) fn take_fed(&self) -> Vec<(MarketId, Option<FeedEvent>)> {
         std::mem::take(&mut lock(&self.left.fed))
     }
 
@@ -503,7 +503,7 @@ impl Life {
         asked.is_some()
     }
 
-    pub fn take_tokens(&self) -> Vec<usize> {
+    pub(crate) fn take_tokens(&self) -> Vec<usize> {
         std::mem::take(&mut lock(&self.left.tokens))
     }
 

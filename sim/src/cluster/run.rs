@@ -406,7 +406,7 @@ impl Run {
     }
 
     /// What became of it, and every event that was kept and not taken yet.
-    pub fn finish_kept(self) -> (Outcome, Vec<Event>) {
+    pub(crate) fn finish_kept(self) -> (Outcome, Vec<Event>) {
         let watch = self.watch.clone();
         let outcome = self.finish();
         let events = watch.trace().take_kept();

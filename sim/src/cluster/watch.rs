@@ -65,12 +65,12 @@ pub fn with<R>(f: impl FnOnce(&Watch) -> R) -> Option<R> {
 const POLLS_MAX: u64 = 2_000_000;
 
 /// A node begins a window.
-pub fn window() {
+pub(crate) fn window() {
     POLLS.set(0);
 }
 
 /// Whether the node has run any task in this window.
-pub fn has_polled() -> bool {
+pub(crate) fn has_polled() -> bool {
     POLLS.get() > 0
 }
 
@@ -78,7 +78,7 @@ pub fn has_polled() -> bool {
 ///
 /// # Panics
 /// When it has polled too many in this window.
-pub fn poll(task: &TaskMeta<'_>) {
+pub(crate) fn poll(task: &TaskMeta<'_>) {
     let polls = POLLS.get() + 1;
     POLLS.set(polls);
     if polls > POLLS_MAX - 100 {
@@ -93,7 +93,7 @@ pub fn poll(task: &TaskMeta<'_>) {
 }
 
 /// The message of the last panic on this thread.
-pub fn last_panic() -> Option<String> {
+pub(crate) fn last_panic() -> Option<String> {
     LAST_PANIC.take()
 }
 
@@ -238,7 +238,7 @@ impl Watch {
         watch
     }
 
-    pub fn detach() {
+    pub(crate) fn detach() {
         points::detach();
         WATCH.set(None);
     }
@@ -254,7 +254,7 @@ impl Watch {
     }
 
     /// Something of the node that is being run.
-    pub fn note_here(&self, kind: &'static str, numbers: &[u64], text: impl FnOnce() -> String) {
+    pub(crate) fn note_here(&self, kind: &'static str, numbers: &[u64], text: impl FnOnce() -> String) {
         self.note(kind, self.node.get(), numbers, text);
     }
 
@@ -262,7 +262,7 @@ impl Watch {
         self.trace.borrow_mut()
     }
 
-    pub fn violated(&self, violation: Violation) {
+    pub(crate) fn violated(&self, violation: Violation) {
         self.note("violation", self.node.get(), &[xxh3_64(violation.message.as_bytes())], || violation.to_string());
         self.violations.borrow_mut().push(violation);
     }
@@ -297,7 +297,7 @@ impl Watch {
     }
 
     /// A market that was settled before `stamp`, and not again since, and can still be corrected.
-    pub fn not_final(&self, stamp: Stamp) -> Option<MarketId> {
+    pub(crate) fn not_final(&self, stamp: Stamp) -> Option<MarketId> {
         let Committed { asked, books, .. } = &*self.committed.borrow();
         asked.not_final(books, stamp)
     }
@@ -329,7 +329,7 @@ impl Watch {
     }
 
     /// The cell's Raft group after all committed splits.
-    pub fn group_of(&self, cell: CellId) -> CellId {
+    pub(crate) fn group_of(&self, cell: CellId) -> CellId {
         self.groups.borrow().group_of(cell)
     }
 
@@ -343,7 +343,7 @@ impl Watch {
 
     /// Whether a node has found no room, since then, for what it asked again; or a cell for something that may have been
     /// a part of this request, which must not be asked again.
-    pub fn has_shed(&self, node: NodeId, since_us: u64, request: &Request) -> bool {
+    pub(crate) fn has_shed(&self, node: NodeId, since_us: u64, request: &Request) -> bool {
         let again = self.shed.borrow().get(&node).is_some_and(|last| *last >= since_us);
         again || (self.refused_us.get() >= since_us && once(request) && commands_of(request).len() > 1)
     }
@@ -353,7 +353,7 @@ impl Watch {
     }
 
     /// Whether a peer has ever sent this node a snapshot.
-    pub fn was_sent_a_snapshot(&self, node: NodeId) -> bool {
+    pub(crate) fn was_sent_a_snapshot(&self, node: NodeId) -> bool {
         self.sent_snapshots.borrow().contains(&node)
     }
 
@@ -366,18 +366,18 @@ impl Watch {
     }
 
     /// Faults are over: what happens seldom does not happen any more.
-    pub fn faults_end(&self) {
+    pub(crate) fn faults_end(&self) {
         self.halting.borrow_mut().retain(|_, halted| *halted);
         self.seldom.set(0);
     }
 
     /// A node's clock is set; so many are wrong now, and so many were, of so many nodes.
-    pub fn clocks_changed(&self, now_us: u64, wrong: usize, were: usize, nodes: usize) {
+    pub(crate) fn clocks_changed(&self, now_us: u64, wrong: usize, were: usize, nodes: usize) {
         self.clocks.borrow_mut().changed(now_us, wrong, were, nodes);
     }
 
     /// What was synced on a node's disk is no longer sure to be there.
-    pub fn disk_damaged(&self, node: NodeId) {
+    pub(crate) fn disk_damaged(&self, node: NodeId) {
         self.memory.borrow_mut().damaged(node);
     }
 
@@ -387,12 +387,12 @@ impl Watch {
     }
 
     /// Since when the node's log finds no room, in virtual microseconds.
-    pub fn full_since(&self, node: NodeId) -> Option<u64> {
+    pub(crate) fn full_since(&self, node: NodeId) -> Option<u64> {
         self.full.borrow().get(&node).copied()
     }
 
     /// Whether this is when some node's log has last found none.
-    pub fn was_last_full(&self, is_then: impl Fn(u64) -> bool) -> bool {
+    pub(crate) fn was_last_full(&self, is_then: impl Fn(u64) -> bool) -> bool {
         self.last_full.borrow().values().any(|at| is_then(*at))
     }
 
@@ -409,7 +409,7 @@ impl Watch {
     }
 
     /// A node that leads these cells is about to die.
-    pub fn died(&self, node: NodeId, leads: &[CellId]) {
+    pub(crate) fn died(&self, node: NodeId, leads: &[CellId]) {
         self.full.borrow_mut().remove(&node);
         self.replicas.borrow_mut().stopped(node);
         self.halting.borrow_mut().retain(|(of, _), halted| *of != node || !*halted);
@@ -430,7 +430,7 @@ impl Watch {
 }
 
 /// A panic as a violation: the code's own assertions begin with the invariant they guard.
-pub fn violation_of(message: &str) -> Violation {
+pub(crate) fn violation_of(message: &str) -> Violation {
     Violation::of_panic(&message.to_owned())
 }
 

@@ -25,7 +25,7 @@ const HALF_OPEN_US: u64 = 800_000;
 /// A lost packet costs this much more, and up to four times that.
 const RESEND_US: u64 = 20_000;
 /// So much later a frame comes at most for that.
-pub const RESENT_WITHIN_US: u64 = RESENDS * RESEND_US;
+pub(crate) const RESENT_WITHIN_US: u64 = RESENDS * RESEND_US;
 const RESENDS: u64 = 4;
 
 /// A frame under way.
@@ -216,17 +216,17 @@ impl Wires {
     }
 
     /// Whether neither hears the other.
-    pub fn are_apart(&self, a: NodeId, b: NodeId) -> bool {
+    pub(crate) fn are_apart(&self, a: NodeId, b: NodeId) -> bool {
         self.cuts.contains(&(a, b)) && self.cuts.contains(&(b, a))
     }
 
     /// Whether anything between the two is not as it should be.
-    pub fn is_bad(&self, a: NodeId, b: NodeId) -> bool {
+    pub(crate) fn is_bad(&self, a: NodeId, b: NodeId) -> bool {
         self.more_us(a, b) > 0 || self.is_cut(a, b) || self.is_jammed(a, b)
     }
 
     /// By how much the link between the two was made slower, in virtual microseconds.
-    pub fn more_us(&self, a: NodeId, b: NodeId) -> u64 {
+    pub(crate) fn more_us(&self, a: NodeId, b: NodeId) -> u64 {
         self.pairs.get(&pair(a, b)).map_or(0, |pair| pair.more_us)
     }
 
@@ -254,7 +254,7 @@ impl Wires {
         }
     }
 
-    pub fn heal(&mut self, now: u64, from: NodeId, to: NodeId) {
+    pub(crate) fn heal(&mut self, now: u64, from: NodeId, to: NodeId) {
         self.cuts.remove(&(from, to));
         self.unsilence(now, from, to);
     }
@@ -277,7 +277,7 @@ impl Wires {
         }
     }
 
-    pub fn heal_all(&mut self, now: u64) {
+    pub(crate) fn heal_all(&mut self, now: u64) {
         self.cuts.clear();
         for pair in self.pairs.values_mut() {
             pair.more_us = 0;
@@ -289,7 +289,7 @@ impl Wires {
     }
 
     /// Nothing that is sent from now on is lost, duplicated or reordered.
-    pub fn harm_no_more(&mut self) {
+    pub(crate) fn harm_no_more(&mut self) {
         self.net = Net { lost: 0, duplicated: 0, reordered: 0, ..self.net };
     }
 
@@ -319,7 +319,7 @@ impl Wires {
     }
 
     /// The connection for bulk breaks now, and is made anew. One side notices at once.
-    pub fn reset_bulk(&mut self, now: u64, a: NodeId, b: NodeId) -> Option<Change> {
+    pub(crate) fn reset_bulk(&mut self, now: u64, a: NodeId, b: NodeId) -> Option<Change> {
         let choice = rng::of(self.choices, &[0xB01C, u64::from(a.0), u64::from(b.0), now]);
         let (first, second) = if choice.is_multiple_of(2) { (a, b) } else { (b, a) };
         let pair = self.pairs.get_mut(&pair(a, b))?;
@@ -416,7 +416,7 @@ impl Wires {
 
     /// Connections that were silent for too long are given up; those that can be made are made. Frames leave
     /// whose turn has come.
-    pub fn tend(&mut self, now: u64) -> Vec<Change> {
+    pub(crate) fn tend(&mut self, now: u64) -> Vec<Change> {
         self.let_through(now);
         let mut changes = Vec::new();
         let keys: Vec<_> = self.pairs.iter().filter(|(_, pair)| !pair.is_well()).map(|(key, _)| *key).collect();

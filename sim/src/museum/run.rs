@@ -85,7 +85,7 @@ const PLANS: [&str; 66] = [
 
 /// The file of the corpus that says which seed showed which mistake when all were last looked for, if it was not
 /// the first.
-pub const SEEDS: &str = "museum.seeds";
+pub(crate) const SEEDS: &str = "museum.seeds";
 const NOTED: &str = include_str!("../../corpus/museum.seeds");
 
 /// Disks' stories for a seed: each takes a thousandth of what a cluster takes, and some damage is rare.

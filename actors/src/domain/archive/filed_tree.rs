@@ -28,7 +28,7 @@ impl<K> Default for Levels<K> {
 
 impl<K: Copy> Levels<K> {
     /// Adds a written leaf. `width` is the capacity of a node, at least 2, and `put` writes an inner node.
-    pub fn add_leaf(&mut self, leaf: Child<K>, width: usize, mut put: impl FnMut(Vec<Child<K>>) -> Place) {
+    pub(crate) fn add_leaf(&mut self, leaf: Child<K>, width: usize, mut put: impl FnMut(Vec<Child<K>>) -> Place) {
         self.add(0, leaf, width, &mut put);
     }
 
@@ -111,7 +111,7 @@ impl<K: Copy> Walk<K> {
     }
 
     /// The next node for whose lowest key and upper bound `is_needed` holds.
-    pub fn next_node(&mut self, is_needed: impl Fn(K, Option<K>) -> bool) -> Option<Place> {
+    pub(crate) fn next_node(&mut self, is_needed: impl Fn(K, Option<K>) -> bool) -> Option<Place> {
         loop {
             let &((low, place), high) = self.stack.last()?;
             if is_needed(low, high) {

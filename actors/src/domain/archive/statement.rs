@@ -139,7 +139,7 @@ impl Statement {
     }
 
     /// Prefetches what [`note`](Self::note) writes.
-    pub fn prefetch(&self, depth: u8) {
+    pub(crate) fn prefetch(&self, depth: u8) {
         match depth {
             0 => prefetch::shared(&self.lines),
             _ => self.lines.prefetch_end(),
@@ -147,7 +147,7 @@ impl Statement {
     }
 
     /// Number of statement lines that are not archived.
-    pub fn resident(&self) -> usize {
+    pub(crate) fn resident(&self) -> usize {
         self.lines.count()
     }
 
@@ -157,7 +157,7 @@ impl Statement {
     }
 
     /// Discards all but the newest `most` lines.
-    pub fn keep_newest(&mut self, most: usize) {
+    pub(crate) fn keep_newest(&mut self, most: usize) {
         let lines = Arc::make_mut(&mut self.lines);
         while lines.count() > most {
             lines.drop_front();

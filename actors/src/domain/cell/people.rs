@@ -158,7 +158,7 @@ impl Cell {
     }
 
     /// The accounts for [`PersonAction::Erase`].
-    pub fn erasable(&self, closed_before: Stamp) -> impl Iterator<Item = AccountId> {
+    pub(crate) fn erasable(&self, closed_before: Stamp) -> impl Iterator<Item = AccountId> {
         let closed = self.admin.people.closed.iter().map(|(account, _)| *account);
         closed.filter(move |account| self.is_erasable(*account, closed_before))
     }

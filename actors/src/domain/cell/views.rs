@@ -35,7 +35,7 @@ impl Cell {
     }
 
     /// Up to `limit` of this cell's accounts with an id above `after`, by ascending id.
-    pub fn account_summaries(&self, after: Option<AccountId>, limit: usize) -> Vec<AccountSummary> {
+    pub(crate) fn account_summaries(&self, after: Option<AccountId>, limit: usize) -> Vec<AccountSummary> {
         self.wallets.after(after).take(limit).map(|(account, wallet)| wallet.summary(account)).collect()
     }
 
@@ -143,7 +143,7 @@ impl Cell {
     /// [`DATES_INTERRUPTIONS`] on.
     ///
     /// [`DATES_INTERRUPTIONS`]: crate::domain::format::DATES_INTERRUPTIONS
-    pub fn admission_as_of(
+    pub(crate) fn admission_as_of(
         &self,
         came: Stamp,
         account: AccountId,
@@ -203,7 +203,7 @@ impl Cell {
     }
 
     /// Whether a running settlement has yet to pay the account.
-    pub fn has_payout_for(&self, account: AccountId) -> bool {
+    pub(crate) fn has_payout_for(&self, account: AccountId) -> bool {
         let mut live = self.markets.live_after(None).filter_map(|id| self.market(id));
         live.any(|market| market.settlement_of(account) < market.settlement())
     }
@@ -214,7 +214,7 @@ impl Cell {
     }
 
     /// The account's exposure over the event's markets: they are all in this cell.
-    pub fn event_exposure(&self, event: EventId, account: AccountId) -> Minor {
+    pub(crate) fn event_exposure(&self, event: EventId, account: AccountId) -> Minor {
         let markets = self.head.events.get(&event).into_iter().flatten();
         markets.filter_map(|market| self.market(*market)).map(|market| market.exposure(account)).sum()
     }

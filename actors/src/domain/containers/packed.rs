@@ -54,7 +54,7 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
     }
 
     /// Removes the oldest value, if any.
-    pub fn drop_front(&mut self) {
+    pub(crate) fn drop_front(&mut self) {
         if let Some(len) = self.bytes.first() {
             self.bytes.drain(..=usize::from(*len));
             self.len -= 1;
@@ -67,7 +67,7 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
     }
 
     /// Like [`iter`](Self::iter), but skips `oldest` values without decoding them.
-    pub fn all_but(&self, oldest: usize) -> impl Iterator<Item = T> {
+    pub(crate) fn all_but(&self, oldest: usize) -> impl Iterator<Item = T> {
         self.raw().skip(oldest).map(|raw| unpack(raw.0))
     }
 

@@ -9,7 +9,7 @@ pub const ROWS_MAX: u32 = 200;
 /// The largest `limit` of a market's orders or trades.
 pub const PAGE_MAX: u32 = 1_000;
 /// Candidates that one cell examines for a page.
-pub const SCAN_MAX: usize = 10_000;
+pub(crate) const SCAN_MAX: usize = 10_000;
 
 /// Part of a list. A page can be short, or even empty, before the list ends: only `next` tells the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -18,13 +18,13 @@ use crate::domain::{
 };
 
 /// Characters in a market's rules.
-pub const RULES_CHARS_MAX: usize = 8_000;
+pub(crate) const RULES_CHARS_MAX: usize = 8_000;
 /// Related keys per market.
 pub const RELATED_MAX: usize = 16;
 /// Metadata entries per runner.
-pub const METADATA_MAX: usize = 40;
+pub(crate) const METADATA_MAX: usize = 40;
 /// Encoded size of a catalogue. It keeps a market's journal record under 1 MiB.
-pub const CATALOGUE_BYTES_MAX: usize = 128 << 10;
+pub(crate) const CATALOGUE_BYTES_MAX: usize = 128 << 10;
 
 /// Set when the market is created. Only the market time can change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

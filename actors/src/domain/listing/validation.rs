@@ -7,7 +7,7 @@ pub const NAME_CHARS_MAX: usize = 100;
 /// The last millisecond of the year 9999, which every client can print.
 pub const TIME_MAX: u64 = 253_402_300_799_999;
 /// The largest id of a sport or competition. A JSON number holds it exactly.
-pub const ID_MAX: u64 = (1 << 53) - 1;
+pub(crate) const ID_MAX: u64 = (1 << 53) - 1;
 
 /// A field that breaks a limit. The message never repeats the caller's text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

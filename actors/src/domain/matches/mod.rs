@@ -18,11 +18,11 @@ use super::{
 };
 
 /// Markets of an event that one call acts on.
-pub const EVENT_MARKETS_MAX: usize = 1_000;
+pub(crate) const EVENT_MARKETS_MAX: usize = 1_000;
 /// Markets in one [`Fixture`].
 const FIXTURE_MARKETS_MAX: usize = 64;
 /// Characters of a team's name. A runner's name can have two of them.
-pub const TEAM_CHARS_MAX: usize = 48;
+pub(crate) const TEAM_CHARS_MAX: usize = 48;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MatchCall {

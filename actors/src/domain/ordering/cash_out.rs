@@ -33,7 +33,7 @@ pub struct CashOut {
 
 /// # Errors
 /// Unless the share is from 1 to [`WHOLE_BP`].
-pub fn check_share(share_bp: u32) -> Result<(), InvalidField> {
+pub(crate) fn check_share(share_bp: u32) -> Result<(), InvalidField> {
     within("share_bp", share_bp, 1..=WHOLE_BP)
 }
 

@@ -61,7 +61,7 @@ impl Funding {
     }
 
     /// Whether the retry limits allow another funding after the wallet could not pay `attempt`.
-    pub fn has_patience(&self, attempt: u8) -> bool {
+    pub(crate) fn has_patience(&self, attempt: u8) -> bool {
         attempt < LAST_UNPAID && self.pending.len() < CROWD
     }
 
@@ -93,7 +93,7 @@ impl Funding {
         self.pending.values().map(|pending| (pending.instruction.account(), pending.held))
     }
 
-    pub fn held_by(&self, account: AccountId) -> Minor {
+    pub(crate) fn held_by(&self, account: AccountId) -> Minor {
         self.pending.values().filter(|pending| pending.instruction.account() == account).map(|p| p.held).sum()
     }
 
@@ -102,7 +102,7 @@ impl Funding {
     }
 
     /// Invalidates the account's orders that are admitted but undecided.
-    pub fn raise_cancel_epoch(&mut self, account: AccountId) {
+    pub(crate) fn raise_cancel_epoch(&mut self, account: AccountId) {
         *self.cancel_epochs.entry(account).or_default() += 1;
     }
 

@@ -15,7 +15,7 @@ pub const STRATEGY_REF_MAX: usize = 15;
 /// An order shows its latest fills, up to this many. The journal has all of them.
 pub const ORDER_FILLS_MAX: usize = 200;
 /// A page of orders ends early rather than show more fills than this.
-pub const PAGE_FILLS_MAX: usize = 20_000;
+pub(crate) const PAGE_FILLS_MAX: usize = 20_000;
 
 /// The client's labels for an order. They need not be unique, and a replacement inherits them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

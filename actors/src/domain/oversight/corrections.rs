@@ -15,7 +15,7 @@ use crate::domain::{
     types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId},
 };
 
-pub const NOTE_CHARS_MAX: usize = 200;
+pub(crate) const NOTE_CHARS_MAX: usize = 200;
 /// The orders that one correction can name, and the matches that it can void.
 pub const ORDERS_MAX: usize = 1_000;
 pub const MATCHES_MAX: usize = 20_000;
@@ -223,7 +223,7 @@ impl Corrections {
     }
 
     /// Counts a repayment towards the account's debts here before any other. Returns those that are now paid.
-    pub fn repay(&mut self, account: AccountId, mut amount: Minor) -> Vec<Debt> {
+    pub(crate) fn repay(&mut self, account: AccountId, mut amount: Minor) -> Vec<Debt> {
         let own = (account, MarketId(0))..=(account, MarketId(u64::MAX));
         let paid = self.debts.extract_if(own, |_, debt| {
             let part = amount.min(debt.left);

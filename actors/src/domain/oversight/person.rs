@@ -28,7 +28,7 @@ use crate::domain::{
 pub(in crate::domain) const NAMESAKES_MAX: usize = 32;
 const TITLES: [&str; 12] = ["mr", "mrs", "ms", "miss", "mx", "dr", "prof", "sir", "jr", "sr", "ii", "iii"];
 /// The life of a code that recovers a password.
-pub const RECOVERY_MS: u64 = 3_600_000;
+pub(crate) const RECOVERY_MS: u64 = 3_600_000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
@@ -179,7 +179,7 @@ impl People {
         if is_barred { Err(Refusal::NotVerified) } else { Ok(()) }
     }
 
-    pub fn require_not_stopped(&self, account: AccountId) -> Result<(), Refusal> {
+    pub(crate) fn require_not_stopped(&self, account: AccountId) -> Result<(), Refusal> {
         self.stopped.get(&account).map_or(Ok(()), |()| Err(Refusal::NotVerified))
     }
 

@@ -10,13 +10,13 @@ use crate::domain::{
 };
 
 /// The shortest bucket of a price history.
-pub const BUCKET_MS_MIN: u64 = 1_000;
+pub(crate) const BUCKET_MS_MIN: u64 = 1_000;
 /// The longest bucket: a day.
-pub const BUCKET_MS_MAX: u64 = 86_400_000;
+pub(crate) const BUCKET_MS_MAX: u64 = 86_400_000;
 /// Candles in one price history, shared evenly by its runners.
 pub const CANDLES_MAX: usize = 10_000;
 /// Fills read for one price history, shared evenly by its runners.
-pub const HISTORY_FILLS_MAX: usize = 100_000;
+pub(crate) const HISTORY_FILLS_MAX: usize = 100_000;
 
 /// An account's matched bets in a market, before commission. All zero once the market has paid the account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

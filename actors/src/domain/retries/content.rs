@@ -15,4 +15,4 @@ pub fn content<T: Serialize>(call: &T) -> u64 {
 }
 
 /// The content of a tombstone, which is stored before its instruction arrives and so matches any content.
-pub const ANY_CONTENT: u64 = 0;
+pub(crate) const ANY_CONTENT: u64 = 0;

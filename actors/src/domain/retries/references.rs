@@ -175,7 +175,7 @@ impl Stored {
     }
 
     /// The id of the accepted order, if any.
-    pub fn order_id(&self) -> Option<OrderId> {
+    pub(crate) fn order_id(&self) -> Option<OrderId> {
         match self {
             Stored::Rested { order, .. } => Some(*order),
             Stored::Accepted(view) => Some(view.order),
@@ -248,7 +248,7 @@ impl References {
     }
 
     /// Whether the key has a tombstone whose instruction has not arrived.
-    pub fn is_in_advance(&self, key: Key) -> bool {
+    pub(crate) fn is_in_advance(&self, key: Key) -> bool {
         self.record(key).is_some_and(|record| record.content == ANY_CONTENT)
     }
 
@@ -359,7 +359,7 @@ impl References {
     }
 
     /// Encodes the verdicts for formats before [`ANSWERS_BY_MARKET`](crate::domain::format::ANSWERS_BY_MARKET).
-    pub fn old_chunks(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn old_chunks(&self) -> Vec<Vec<u8>> {
         let mut buckets = Buckets::default();
         for (key, record) in self.list.iter() {
             buckets.insert(key, record);
@@ -371,7 +371,7 @@ impl References {
     ///
     /// # Errors
     /// If the input is malformed.
-    pub fn read_old(bytes: &mut &[u8]) -> Result<Self, ReadError> {
+    pub(crate) fn read_old(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let mut read = Self::default();
         for (key, record) in Buckets::<Key, Record>::read(bytes)?.iter() {
             read.remember(*key, record.content, &record.verdict);

@@ -215,7 +215,7 @@ impl Book {
     }
 
     /// The first order that a taker with this side and limit would match: the oldest at the best price.
-    pub fn first_against(&self, taker: Side, limit: Tick) -> Option<Resting> {
+    pub(crate) fn first_against(&self, taker: Side, limit: Tick) -> Option<Resting> {
         let tick = self.best(opposite(taker)).filter(|&tick| accepts(taker, limit, tick))?;
         self.level(opposite(taker), tick).map(|level| self.resting(level.first))
     }
@@ -241,7 +241,7 @@ impl Book {
     }
 
     /// Like [`against`](Self::against), but yields the side, price and total size of each level.
-    pub fn levels_against(&self, taker: Side, limit: Tick) -> impl Iterator<Item = (Side, Tick, Minor)> {
+    pub(crate) fn levels_against(&self, taker: Side, limit: Tick) -> impl Iterator<Item = (Side, Tick, Minor)> {
         let side = opposite(taker);
         let ticks = successors(self.best(side), move |&tick| match side {
             Side::Back => self.backs.next_above(tick),

@@ -85,7 +85,7 @@ impl Tick {
     }
 
     /// The limit with which an order of this side accepts every price.
-    pub fn any_price(side: Side) -> Tick {
+    pub(crate) fn any_price(side: Side) -> Tick {
         match side {
             Side::Back => Tick::LOWEST,
             Side::Lay => Tick::HIGHEST,

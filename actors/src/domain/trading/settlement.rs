@@ -117,7 +117,7 @@ pub fn reduced_price(price: u32, factor: u32) -> u32 {
 }
 
 /// As [`reduced_price`], in a market with several winners: the factor comes off the winnings only.
-pub fn reduced_place_price(price: u32, factor: u32) -> u32 {
+pub(crate) fn reduced_place_price(price: u32, factor: u32) -> u32 {
     (100 + less_factor(price.saturating_sub(100), factor)).max(LOWEST_PRICE)
 }
 

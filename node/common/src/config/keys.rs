@@ -419,7 +419,7 @@ pub const KEYS: &[Key] = &[
 
 /// The table whose keys are node names: `n2 = "host:port"` replaces a peer's address in the
 /// founding record.
-pub const PEERS: &str = "peers";
+pub(crate) const PEERS: &str = "peers";
 
 impl Key {
     /// The environment variable: `listen.http` is `STAKEHOLD_LISTEN_HTTP`.

@@ -46,9 +46,9 @@ use crate::sys::files;
 /// The format of the data directory and founding record if each cell has its own Raft group.
 pub const FORMAT: u32 = 1;
 /// The format if cells share groups, and the newest of a founding record. Older programs refuse it.
-pub const FORMAT_SHARED: u32 = 2;
+pub(crate) const FORMAT_SHARED: u32 = 2;
 /// The format of an encrypted data directory, and the newest that this program reads.
-pub const FORMAT_ENCRYPTED: u32 = 3;
+pub(crate) const FORMAT_ENCRYPTED: u32 = 3;
 
 /// The oldest format that can express [`FoundingRecord::groups`].
 pub fn format_for(groups: Option<u16>) -> u32 {

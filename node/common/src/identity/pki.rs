@@ -235,7 +235,7 @@ impl Clone for Credentials {
 ///
 /// # Errors
 /// If the text has no certificate or an invalid one.
-pub fn roots_from_pem(ca_pem: &[u8]) -> Result<RootCertStore, PkiError> {
+pub(crate) fn roots_from_pem(ca_pem: &[u8]) -> Result<RootCertStore, PkiError> {
     let missing = || PkiError::Pem { what: "The CA file", kind: "certificate" };
     let certs: Vec<CertificateDer<'static>> = sections(ca_pem).ok_or_else(missing)?;
     let mut roots = RootCertStore::empty();
@@ -338,7 +338,7 @@ pub fn certified_node(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<N
 }
 
 /// Whether a certificate (already verified against the cluster's CA) is the given node's.
-pub fn certifies(cert: &CertificateDer<'_>, node: NodeId, cluster: ClusterId) -> bool {
+pub(crate) fn certifies(cert: &CertificateDer<'_>, node: NodeId, cluster: ClusterId) -> bool {
     let Ok(name) = ServerName::try_from(node_name(node, cluster)) else { return false };
     webpki::EndEntityCert::try_from(cert).is_ok_and(|c| c.verify_is_valid_for_subject_name(&name).is_ok())
 }

@@ -310,7 +310,7 @@ impl From<EventsError> for Problem {
 
 impl Problem {
     /// The inverse mapping, for clients. Returns `None` for errors that are specific to HTTP.
-    pub fn api_error(status: u16, detail: &ErrorDetail) -> Option<ApiError> {
+    pub(crate) fn api_error(status: u16, detail: &ErrorDetail) -> Option<ApiError> {
         let retry_after_ms = detail.retry_after_ms.unwrap_or(0);
         match (status, detail.code.as_str()) {
             (_, "INVALID") => Some(ApiError::Invalid(detail.message.clone())),

@@ -45,7 +45,7 @@ use tokio::sync::broadcast;
 
 use crate::{
     frontend::service::{
-        auth::{self, TokenHash},
+        auth::TokenHash,
         backend::{Backend, CellGauges, Distribution, Gauges, JournalSource, Lagged, MarketFeed},
     },
     protocol::book,
@@ -429,13 +429,17 @@ impl Entropy for Counting {
     }
 }
 
-pub fn new_account_token(fake: &Fake, account: AccountId) -> String {
-    let token = auth::new_token(Principal::Account(account), &Counting(AtomicU64::new(account.0 << 8)));
+#[cfg(test)]
+pub(crate) fn new_account_token(fake: &Fake, account: AccountId) -> String {
+    let token = crate::frontend::service::auth::new_token(
+        Principal::Account(account),
+        &Counting(AtomicU64::new(account.0 << 8)),
+    );
     fake.tokens.lock().unwrap().insert(TokenHash::of(&token).0, Principal::Account(account));
     token
 }
 
-pub fn empty_book() -> BookView {
+pub(crate) fn empty_book() -> BookView {
     let runner = |id| RunnerBook {
         runner: RunnerId(id),
         to_back: vec![(350, Minor(1000))],
@@ -529,7 +533,7 @@ pub fn market_view() -> MarketView {
     }
 }
 
-pub fn order_view() -> OrderView {
+pub(crate) fn order_view() -> OrderView {
     OrderView {
         order: OrderId::new(0, 9),
         market: MARKET,

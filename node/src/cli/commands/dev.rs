@@ -84,11 +84,7 @@ pub(crate) struct DevCommand {
 ///
 /// # Errors
 /// If start-up fails or a node stops on a fatal error.
-pub fn run(args: &DevArgs) -> Result<(), String> {
-    run_with(args, None)
-}
-
-pub(crate) fn run_with(args: &DevArgs, groups: Option<u16>) -> Result<(), String> {
+pub(crate) fn run(args: &DevArgs, groups: Option<u16>) -> Result<(), String> {
     logging::start(&crate::config::Log { format: crate::config::LogFormat::Text, level: args.log_level.clone() })
         .map_err(|e| e.to_string())?;
     logging::queue_panics();

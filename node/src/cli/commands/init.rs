@@ -136,7 +136,7 @@ impl InitCommand {
         if !self.cells.0 {
             self.args.cells = cells_for(self.args.nodes);
         }
-        run_with(&self.args, &self.options)
+        run(&self.args, &self.options)
     }
 }
 
@@ -208,11 +208,6 @@ pub(crate) struct InitOptions {
 }
 
 impl InitOptions {
-    /// The only arrangement that [`Founding`] and [`grant_permit`](crate::identity::grant_permit) can express.
-    fn group_per_cell(args: &InitArgs) -> Self {
-        Self { groups: Some(args.cells), ..Self::default() }
-    }
-
     pub(super) fn decimals(&self) -> Decimals {
         self.currency.map_or(Decimals::TWO, Decimals::of)
     }
@@ -234,15 +229,6 @@ fn zone(text: &str) -> Result<String, String> {
     check_zone(text.trim()).map(|()| text.trim().to_owned()).map_err(|refusal| refusal.message)
 }
 
-/// The result of [`make`].
-#[derive(Clone, Debug)]
-pub struct Made {
-    pub founding: Founding,
-    /// Not written to the directory: the founding record holds only its hash.
-    pub operator_token: String,
-}
-
-/// [`Made`] with the whole founding record.
 #[derive(Debug)]
 pub(super) struct NewCluster {
     pub founding: FoundingRecord,
@@ -251,19 +237,12 @@ pub(super) struct NewCluster {
     pub log_key: Option<VerifierKey>,
 }
 
-/// Creates or renews a cluster directory and prints the next steps. A new cluster has one Raft group per cell.
-///
-/// # Errors
-/// If an argument is invalid, or reading, writing or printing fails.
-pub fn run(args: &InitArgs) -> Result<(), String> {
-    run_with(args, &InitOptions::group_per_cell(args))
-}
-
-fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
+/// Creates or renews a cluster directory and prints the next steps.
+fn run(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
     if args.renew {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
     }
-    let made = make_with(args, options, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let made = make(args, options, SystemClock::default().now_ms(), &SystemEntropy)?;
     if let Some(warning) = listen_warning(args) {
         logging::print_error(&warning);
     }
@@ -274,16 +253,6 @@ fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
             args.dir.display()
         )
     })
-}
-
-/// Creates the cluster directory and its contents, with one Raft group per cell.
-///
-/// # Errors
-/// If an argument is invalid or a write fails. Files already written are not removed.
-pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
-    let NewCluster { founding, operator_token, .. } =
-        make_with(args, &InitOptions::group_per_cell(args), now_ms, entropy)?;
-    Ok(Made { founding: founding.base, operator_token })
 }
 
 fn failed(path: &Path, error: std::io::Error) -> String {
@@ -331,7 +300,7 @@ pub(super) fn check(args: &InitArgs, options: &InitOptions) -> Result<(Cells, Op
     }
 }
 
-pub(super) fn make_with(
+pub(super) fn make(
     args: &InitArgs,
     options: &InitOptions,
     now_ms: u64,

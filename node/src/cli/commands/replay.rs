@@ -45,7 +45,7 @@ use crate::{
 /// Cell count for three nodes on one machine. More cells mean smaller batches and more cross-cell fundings: on two
 /// cores, 64 clients place 1.1 to 1.4 times as many bets with 2 cells as with 4, and 1.4 times as many with 4 as with
 /// 16. A single cell would never exercise cross-cell transfers.
-pub const FEW_CELLS: u16 = 2;
+pub(crate) const FEW_CELLS: u16 = 2;
 /// Longer than three consecutive connection timeouts.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -238,7 +238,7 @@ pub fn check(file: &Path) -> Result<(), String> {
 ///
 /// # Errors
 /// If no cluster is configured, no node is reachable, or the token is rejected.
-pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<Target, ClientError> {
+pub(crate) async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<Target, ClientError> {
     let found = Target::discover(target, data)?;
     // Probe over HTTP, because a closed TCP port fails immediately.
     let nodes = Nodes::new(&found, false)?;
@@ -255,7 +255,7 @@ pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<T
 ///
 /// # Errors
 /// When the cluster cannot be reached.
-pub async fn replay_at(target: &Target, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
+pub(crate) async fn replay_at(target: &Target, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
     let nodes = nodes_of(target)?;
     // On a thread of its own: reading a pipe or unpacking an archive must not delay the caller's signal handling.
     let ((found, inputs), files) = (tokio::sync::oneshot::channel(), files.to_vec());
@@ -300,7 +300,7 @@ async fn replay_with(
 ///
 /// # Errors
 /// If `work` fails or is interrupted.
-pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+pub(crate) async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let leave = signals::leave().map_err(|error| format!("Signals cannot be handled: {error}."))?;
     tokio::select! {
         result = work => result,
@@ -335,12 +335,12 @@ pub(super) async fn embedded_with(
 pub(crate) const RUN_ACCOUNTS_MIN: u64 = 1 << 48;
 
 /// A run id below 2^42. It is random, so that concurrent runs do not share accounts.
-pub fn run_number() -> u64 {
+pub(crate) fn run_number() -> u64 {
     (1 << 41) + SystemEntropy.next_u64() % (1 << 41)
 }
 
 /// A progress bar that is hidden unless standard error is a terminal.
-pub fn progress_bar() -> ProgressBar {
+pub(crate) fn progress_bar() -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
     }

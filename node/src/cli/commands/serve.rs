@@ -104,14 +104,6 @@ impl FromArgMatches for Settings {
 }
 
 impl ServeArgs {
-    /// Returns the configuration and the names of unrecognised `STAKEHOLD_*` variables.
-    ///
-    /// # Errors
-    /// Describes the first configuration error.
-    pub fn load(&self, environment: impl Iterator<Item = (String, String)>) -> Result<(Config, Vec<String>), String> {
-        self.resolve(environment).map(|loaded| (loaded.config, loaded.unknown_variables))
-    }
-
     /// The settings from the environment and the flags, and the names of unrecognised variables.
     fn overrides(
         &self,
@@ -226,9 +218,13 @@ mod tests {
         files::create(&file, b"node = 1\n[log]\nlevel = \"warn\"\n", files::PUBLIC).unwrap();
         let load = |flags: &[&str]| {
             let line = ["serve", "--config", file.to_str().unwrap()].into_iter().chain(flags.iter().copied());
-            Line::try_parse_from(line).map_err(|e| e.to_string())?.serve.load(std::iter::empty())
+            Line::try_parse_from(line)
+                .map_err(|e| e.to_string())?
+                .serve
+                .resolve(std::iter::empty())
+                .map(|loaded| loaded.config)
         };
-        let (config, _) = load(&["--log-level", "debug", "--node", "2", "--peer", "n1=h:1"]).unwrap();
+        let config = load(&["--log-level", "debug", "--node", "2", "--peer", "n1=h:1"]).unwrap();
         assert_eq!((config.node.0, config.log.level.as_str()), (2, "debug"));
         assert_eq!(config.peers.values().collect::<Vec<_>>(), ["h:1"]);
         let error = load(&["--log-format", "xml"]).unwrap_err();
@@ -237,7 +233,7 @@ mod tests {
         assert_eq!(error, "--peer n1: write it as nK=HOST:PORT, such as n2=10.0.0.2:9080.");
         assert!(load(&["--log-fromat", "json"]).unwrap_err().contains("--log-format"), "clap suggests");
         for key in KEYS {
-            let value = key.default.unwrap_or("1");
+            let value = key.default.unwrap_or(if key.kind == Kind::Boolean { "true" } else { "1" });
             load(&[&format!("--{}", key.flag()), value]).expect(key.path);
         }
     }

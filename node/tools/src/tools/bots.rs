@@ -19,7 +19,6 @@ use stakehold_actors::{
     },
 };
 use stakehold_raft::seam::Entropy;
-use tokio_util::sync::CancellationToken;
 
 use self::{
     noise::Seed,
@@ -39,8 +38,6 @@ const IN_PLAY_QUOTES_MAX: usize = 36;
 #[derive(Clone, Debug)]
 pub struct Stage {
     pub market: MarketId,
-    /// Each runner with its initial odds, in hundredths.
-    pub runners: Vec<(RunnerId, u32)>,
     /// Quotes both sides of every runner.
     pub maker: AccountId,
     /// Takes what the maker offers.
@@ -68,23 +65,6 @@ impl Bot {
     /// `run` namespaces the bot's references. It must differ each time a bot is started on the same cluster.
     pub fn new(exchange: Arc<dyn Exchange>, stage: Stage, entropy: Arc<dyn Entropy>, run: u64) -> Self {
         Self { exchange, stage, entropy, run, moves: 0, quotes: None }
-    }
-
-    /// Quotes both sides of every runner, so that a user's first bet finds a counterparty.
-    ///
-    /// # Errors
-    /// If a request fails.
-    pub async fn open(&mut self) -> Result<(), ClientError> {
-        self.trade(&self.drifted()).await
-    }
-
-    /// Trades around the initial odds until `stop` is cancelled.
-    pub async fn play(mut self, stop: CancellationToken) {
-        while stop.run_until_cancelled(tokio::time::sleep(self.pause())).await.is_some() {
-            if let Err(error) = self.trade(&self.drifted()).await {
-                tracing::debug!(market = self.stage.market.0, %error, "a bot waits");
-            }
-        }
     }
 
     /// A random pause between two moves.
@@ -133,11 +113,6 @@ impl Bot {
             self.exchange.call(Request::PlaceBatch(Box::new(batch))).await?;
         }
         Ok(())
-    }
-
-    fn drifted(&self) -> Vec<(RunnerId, f64)> {
-        let drift = |runner: RunnerId| Seed(self.run).with(runner.0).drift(self.moves * PAUSE_MS);
-        self.stage.runners.iter().map(|&(runner, price)| (runner, drift(runner) * 100.0 / f64::from(price))).collect()
     }
 
     /// The quotes that may still rest in `book`.
@@ -262,15 +237,19 @@ mod tests {
         let Response::Market(view) = model.call(create).await.unwrap() else { panic!("a market") };
         let market = view.summary.market;
         model.call(Request::OpenMarket { market }).await.unwrap();
-        let stage = Stage { market, runners: runners.to_vec(), maker: AccountId(1), taker: AccountId(2) };
+        let stage = Stage { market, maker: AccountId(1), taker: AccountId(2) };
         let exchange: Arc<dyn Exchange> = model.clone();
         let mut bot = Bot::new(exchange, stage, Arc::new(Lcg(Mutex::new(7))), 1);
-        bot.open().await.unwrap();
+        let chances = |moves: u64| {
+            let drift = |runner: RunnerId| Seed(1).with(runner.0).drift(moves * PAUSE_MS);
+            runners.map(|(runner, price)| (runner, drift(runner) * 100.0 / f64::from(price)))
+        };
+        bot.trade(&chances(0)).await.unwrap();
         let Response::Book(book) = model.call(Request::Book { market }).await.unwrap() else { panic!("a book") };
         assert!(book.runners.iter().all(|runner| !runner.to_back.is_empty() || !runner.to_lay.is_empty()));
         let mut middles = std::collections::BTreeSet::new();
-        for _ in 0..600 {
-            bot.trade(&bot.drifted()).await.unwrap();
+        for moves in 1..=600 {
+            bot.trade(&chances(moves)).await.unwrap();
             let Response::Book(book) = model.call(Request::Book { market }).await.unwrap() else { panic!("a book") };
             let RunnerBook { to_back, to_lay, .. } = &book.runners[1];
             middles.insert(to_back[0].0);

@@ -21,7 +21,7 @@ pub mod autoscale;
 pub mod backtest;
 pub mod backup;
 pub mod bench;
-pub mod bots;
+pub(crate) mod bots;
 pub mod demo;
 pub mod fake_provider;
 pub mod fixtures;

@@ -35,13 +35,13 @@ use crate::domain::{
 };
 
 /// An unpaid deposit is cancelled at the provider after this time.
-pub const DEPOSIT_OPEN_MS: u64 = 3_600_000;
+pub(crate) const DEPOSIT_OPEN_MS: u64 = 3_600_000;
 /// A payout is repeated only for this long, because a provider may forget its idempotency key after a day.
-pub const REPEAT_MS: u64 = 12 * 3_600_000;
+pub(crate) const REPEAT_MS: u64 = 12 * 3_600_000;
 /// Unfinished payments per account.
 pub const UNFINISHED_MAX: usize = 10;
 /// Payments that an account may begin in 24 hours.
-pub const PER_DAY_MAX: usize = 100;
+pub(crate) const PER_DAY_MAX: usize = 100;
 /// Withdrawals per account that staff have yet to pay. The two limits above do not count them.
 pub(in crate::domain) const UNPAID_BY_STAFF_MAX: usize = 1_000;
 /// The provider's id of a withdrawal that staff pay. No provider's id has a space. A further [`Provider`] would make

@@ -148,7 +148,7 @@ impl Approvals {
         self.pending().chain(&self.decided)
     }
 
-    pub fn has_room_for(&self, proposer: Actor, role: Role) -> bool {
+    pub(crate) fn has_room_for(&self, proposer: Actor, role: Role) -> bool {
         let class = |actor, role| (matches!(actor, Actor::Account(_)), role == Role::Admin);
         let alike = || self.pending().filter(|other| class(other.proposer, other.role) == class(proposer, role));
         let own_max = match proposer {
@@ -165,7 +165,7 @@ impl Approvals {
         ApprovalId(self.count * ApprovalId::STRIDE + u64::from(cell.0))
     }
 
-    pub fn take_pending(&mut self, id: ApprovalId) -> Option<Approval> {
+    pub(crate) fn take_pending(&mut self, id: ApprovalId) -> Option<Approval> {
         self.pending.remove(&id)
     }
 
@@ -181,7 +181,7 @@ impl Approvals {
     }
 
     /// Makes sure that no id of a `later` state, or of what followed it, is used again.
-    pub fn skip_ids(&mut self, later: &Self, margin: u64) {
+    pub(crate) fn skip_ids(&mut self, later: &Self, margin: u64) {
         self.count = self.count.max(later.count) + margin;
     }
 }

@@ -22,9 +22,9 @@ use crate::domain::{
 /// A hold that is not confirmed lapses after this time.
 pub const HOLD_MS: u64 = 72 * 3_600_000;
 pub const DAY_MS: u64 = 24 * 3_600_000;
-pub const SUMMARY_CHARS_MAX: usize = 500;
-pub const FIGURES_MAX: usize = 12;
-pub const FIGURE_CHARS_MAX: usize = 64;
+pub(crate) const SUMMARY_CHARS_MAX: usize = 500;
+pub(crate) const FIGURES_MAX: usize = 12;
+pub(crate) const FIGURE_CHARS_MAX: usize = 64;
 pub const LEAVES_MAX: usize = 32;
 pub const RELATED_MAX: usize = 8;
 /// Cases in one page.

@@ -35,15 +35,15 @@ use super::{
 use crate::domain::{containers::buckets::Keyed, types::AccountId};
 
 /// Sessions per holder. A further login ends the one that would expire first.
-pub const SESSIONS_MAX: usize = 16;
+pub(crate) const SESSIONS_MAX: usize = 16;
 /// A session's life, from its login or its last keep-alive.
 pub const SESSION_MS: u64 = 24 * 3_600_000;
 /// The sessions of staff and browsers also end after this time without use.
-pub const IDLE_MS: u64 = 30 * 60_000;
+pub(crate) const IDLE_MS: u64 = 30 * 60_000;
 /// Time to present a second factor, or to confirm a new one.
-pub const CHALLENGE_MS: u64 = 5 * 60_000;
+pub(crate) const CHALLENGE_MS: u64 = 5 * 60_000;
 /// The life of a reset code.
-pub const RESET_MS: u64 = 72 * 3_600_000;
+pub(crate) const RESET_MS: u64 = 72 * 3_600_000;
 
 /// Whose login it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -21,8 +21,8 @@ pub const HOUR_MS: u64 = 3_600_000;
 pub const COOLING_OFF_MS: u64 = 24 * HOUR_MS;
 /// An increase that is not confirmed within this time of its request lapses.
 pub const CONFIRMATION_MS: u64 = 7 * 24 * HOUR_MS;
-pub const TIME_OUT_HOURS: std::ops::RangeInclusive<u32> = 24..=6 * 7 * 24;
-pub const EXCLUSION_MONTHS: std::ops::RangeInclusive<u32> = 6..=1_200;
+pub(crate) const TIME_OUT_HOURS: std::ops::RangeInclusive<u32> = 24..=6 * 7 * 24;
+pub(crate) const EXCLUSION_MONTHS: std::ops::RangeInclusive<u32> = 6..=1_200;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]

@@ -175,7 +175,7 @@ impl Settle {
         Ok((named, self.reference))
     }
 
-    pub fn from_result(result: MarketResult, reference: Reference) -> Self {
+    pub(crate) fn from_result(result: MarketResult, reference: Reference) -> Self {
         let base = Self { reference: Some(reference), ..Self::default() };
         match result {
             MarketResult::Void => Self { void: true, ..base },

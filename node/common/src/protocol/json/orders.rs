@@ -339,7 +339,7 @@ impl From<PlaceReport> for PlacedOrder {
 
 impl PlacedOrder {
     /// Converts back to a report. Returns `None` if an accepted order lacks a field.
-    pub fn into_report(self, market: MarketId, reference: &Reference) -> Option<PlaceReport> {
+    pub(crate) fn into_report(self, market: MarketId, reference: &Reference) -> Option<PlaceReport> {
         let outcome = match self.code {
             Some(refusal) => Err(refusal),
             None => Ok(OrderView {

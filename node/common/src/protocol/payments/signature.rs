@@ -15,7 +15,7 @@ use subtle::ConstantTimeEq as _;
 
 pub const BODY_BYTES_MAX: usize = 256 << 10;
 /// How far a webhook's time may be from the node's, in either direction.
-pub const TOLERANCE_S: u64 = 300;
+pub(crate) const TOLERANCE_S: u64 = 300;
 const KEY_BYTES_MIN: usize = 16;
 
 /// A provider's webhook secret.

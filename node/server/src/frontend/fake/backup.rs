@@ -11,7 +11,7 @@ use crate::{
     protocol::json::backup::{BackupStatus, RestoreHold},
 };
 
-pub const OLD_CLUSTER: &str = "0123456789abcdef0123456789abcdef";
+pub(crate) const OLD_CLUSTER: &str = "0123456789abcdef0123456789abcdef";
 
 #[derive(Default)]
 pub struct FakeBackup {

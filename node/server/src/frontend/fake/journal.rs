@@ -10,7 +10,7 @@ use stakehold_raft::{
 use crate::frontend::service::backend::{ClusterInfo, JournalSource};
 
 pub const CLUSTER: &str = "fake";
-pub const OLDEST: Position = Position { sequence: 9, at: 90 };
+pub(crate) const OLDEST: Position = Position { sequence: 9, at: 90 };
 
 /// One cell that reports every position as trimmed.
 pub struct Trimmed;

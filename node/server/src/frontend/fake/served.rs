@@ -30,7 +30,7 @@ pub async fn served() -> Served {
     served_with(Limits { feed_heartbeat: Duration::from_secs(3600), ..Limits::default() }).await
 }
 
-pub async fn served_with(limits: Limits) -> Served {
+pub(crate) async fn served_with(limits: Limits) -> Served {
     let (fake, clock, stop) = (Fake::new(), Arc::new(ManualClock::default()), CancellationToken::new());
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());

@@ -14,7 +14,7 @@ use stakehold_actors::{
 
 use super::{MARKET, samples::AT};
 
-pub const TOTALS: HouseTotals = HouseTotals { open_tickets: 2, stakes: 300, risk: 900, result: -40 };
+pub(crate) const TOTALS: HouseTotals = HouseTotals { open_tickets: 2, stakes: 300, risk: 900, result: -40 };
 const EACH_WAY: Option<EachWay> = Some(EachWay { place_market: MarketId(MARKET.0 + 1_024), divisor: 4 });
 
 pub fn answer(request: BookRequest) -> BookResponse {

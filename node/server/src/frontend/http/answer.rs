@@ -16,11 +16,8 @@ use hyper::{
     http::request::Parts,
 };
 use stakehold_actors::{
-    api::{self, Principal},
-    domain::{
-        oversight::login::Holder,
-        types::{AccountId, Reference},
-    },
+    api::Principal,
+    domain::{oversight::login::Holder, types::AccountId},
     shell::bet_delay,
 };
 use tokio_util::sync::CancellationToken;
@@ -223,11 +220,6 @@ fn reason(who: Principal, headers: &HeaderMap) -> Result<Option<String>, Problem
     let Some(value) = headers.get(REASON) else { return Ok(None) };
     let text = str::from_utf8(value.as_bytes()).map_err(|_| Problem::invalid("Encode `Stakehold-Reason` as UTF-8."))?;
     Ok(Some(percent_encoding::percent_decode_str(text).decode_utf8().as_deref().unwrap_or(text).trim().into()))
-}
-
-/// The request's idempotency key, if it has one.
-pub fn reference_of(request: &api::Request) -> Option<&Reference> {
-    request.spec().reference
 }
 
 fn finish(reply: Reply, identity: &Identity) -> Response<Body> {

@@ -8,8 +8,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use utoipa::{
     ToSchema,
     openapi::{
-        ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, HttpMethod, InfoBuilder, KnownFormat, LicenseBuilder,
-        OpenApi, OpenApiBuilder, Paths, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
+        ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, InfoBuilder, KnownFormat, LicenseBuilder, OpenApi,
+        OpenApiBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
         extensions::ExtensionsBuilder,
         path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
         request_body::RequestBodyBuilder,
@@ -83,22 +83,6 @@ pub(super) static JSON: LazyLock<Bytes> = LazyLock::new(|| {
     let paths = format!(r#""paths":{}"#, serde_json::to_string(&paths).expect("plain data"));
     rest.to_json().expect("plain data").replacen(r#""paths":{}"#, &paths, 1).into()
 });
-
-/// Builds the document.
-pub fn document() -> OpenApi {
-    let mut paths = Paths::new();
-    let mut document = without_paths(|route, operation| {
-        let method = match route.method.as_str() {
-            "GET" => HttpMethod::Get,
-            "PUT" => HttpMethod::Put,
-            "DELETE" => HttpMethod::Delete,
-            _ => HttpMethod::Post,
-        };
-        paths.add_path_operation(route.path, vec![method], operation);
-    });
-    document.paths = paths;
-    document
-}
 
 /// The rest of the document, after `take` has got each operation.
 fn without_paths(mut take: impl FnMut(&Route, OperationBuilder)) -> OpenApi {

@@ -210,6 +210,6 @@ pub(in crate::frontend) async fn serve_stream<S, F>(
 }
 
 /// The ALPN protocols that a TLS configuration for [`serve`] must offer.
-pub fn alpn() -> Vec<Vec<u8>> {
+pub(crate) fn alpn() -> Vec<Vec<u8>> {
     vec![b"h2".to_vec(), b"http/1.1".to_vec()]
 }

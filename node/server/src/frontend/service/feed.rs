@@ -22,7 +22,7 @@ use super::backend::{Backend, Defined, Lagged, MarketFeed};
 use crate::protocol::book;
 
 /// How many changes a subscriber may lag behind, or resume across.
-pub const RING: usize = 512;
+pub(crate) const RING: usize = 512;
 /// A hub is dropped after one to two such periods without subscribers.
 pub(crate) const LINGER: Duration = Duration::from_secs(30);
 
@@ -120,7 +120,7 @@ impl Feeds {
     }
 
     /// Number of markets with subscribers.
-    pub fn followed(&self) -> usize {
+    pub(crate) fn followed(&self) -> usize {
         lock(&self.hubs).values().filter_map(Weak::upgrade).filter(|hub| !hub.changed.is_closed()).count()
     }
 }

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold_actors::{api::Request, domain::types::AccountId};
+use stakehold_actors::domain::types::AccountId;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Limits {
@@ -67,11 +67,6 @@ impl Default for Limits {
             drain_time: Duration::from_secs(10),
         }
     }
-}
-
-/// The number of requests that a call counts as in its account's rate limit.
-pub fn cost(request: &Request) -> u32 {
-    request.spec().cost
 }
 
 /// A non-blocking semaphore that counts requests or bytes in flight.
@@ -241,11 +236,13 @@ impl Buckets {
 
 #[cfg(test)]
 mod tests {
+    use stakehold_actors::api::Request;
+
     use super::*;
 
     #[test]
     fn a_long_statement_costs_more_than_a_short_one() {
-        let statement = |limit| cost(&Request::Statement { account: AccountId(1), before: None, limit });
+        let statement = |limit| Request::Statement { account: AccountId(1), before: None, limit }.spec().cost;
         assert_eq!([1, 20, 100, 1_000].map(statement), [1, 1, 5, 41]);
     }
 

@@ -198,7 +198,7 @@ impl Metrics {
         self.counts.routes.iter().position(|route| *route == name)
     }
 
-    pub fn turned_away(&self) {
+    pub(crate) fn turned_away(&self) {
         self.counts.turned_away.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -207,7 +207,7 @@ impl Metrics {
     }
 
     /// Sets the earliest expiry of the node's certificates, in milliseconds since the Unix epoch.
-    pub fn certificates_end(&self, ends_ms: u64) {
+    pub(crate) fn certificates_end(&self, ends_ms: u64) {
         self.counts.certificates_end.store(ends_ms / 1_000, Ordering::Relaxed);
     }
 

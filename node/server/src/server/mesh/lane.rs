@@ -241,6 +241,7 @@ impl Lane {
         self.queue(class).is_some_and(|q| q.push(frame))
     }
 
+    #[cfg(test)]
     pub fn held(&self) -> usize {
         self.queues.iter().map(|(_, q)| q.held()).sum()
     }

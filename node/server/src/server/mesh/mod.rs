@@ -204,12 +204,12 @@ impl Mesh {
     }
 
     /// Returns the channel of new client connections. Clients are refused while it is full or has no receiver.
-    pub fn accept_clients(&self) -> mpsc::Receiver<ClientConnection> {
+    pub(crate) fn accept_clients(&self) -> mpsc::Receiver<ClientConnection> {
         self.accept(ALPN_CLIENT)
     }
 
     /// As [`accept_clients`](Self::accept_clients), for HTTP/3 connections.
-    pub fn accept_http3(&self) -> mpsc::Receiver<ClientConnection> {
+    pub(crate) fn accept_http3(&self) -> mpsc::Receiver<ClientConnection> {
         self.accept(ALPN_HTTP3)
     }
 
@@ -225,7 +225,8 @@ impl Mesh {
     }
 
     /// Bytes queued for a peer across all classes, for metrics.
-    pub fn queued_bytes(&self, peer: NodeId) -> usize {
+    #[cfg(test)]
+    pub(crate) fn queued_bytes(&self, peer: NodeId) -> usize {
         [LaneKind::Main, LaneKind::Bulk].iter().filter_map(|kind| self.lane(peer, *kind)).map(|l| l.held()).sum()
     }
 

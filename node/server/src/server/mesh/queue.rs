@@ -128,6 +128,7 @@ impl SendQueue {
     }
 
     /// Bytes queued or being written.
+    #[cfg(test)]
     pub fn held(&self) -> usize {
         self.lock().held
     }

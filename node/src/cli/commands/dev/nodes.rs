@@ -87,7 +87,7 @@ pub fn found_once(args: &DevArgs, groups: Option<u16>) -> Result<Secrets, String
         json: false,
     };
     let options = InitOptions { groups, ..InitOptions::default() };
-    let made = init::make_with(&init, &options, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let made = init::make(&init, &options, SystemClock::default().now_ms(), &SystemEntropy)?;
     // `init` has created it, but not synced its parent.
     files::make_dir(&args.data).map_err(failed)?;
     let secrets = Secrets { operator_token: made.operator_token };

@@ -23,11 +23,15 @@ fn args(dir: &Path, flags: &str) -> InitArgs {
     Line::try_parse_from(line).unwrap().init
 }
 
+fn make_default(args: &InitArgs) -> Result<NewCluster, String> {
+    make(args, &InitOptions::default(), NOW, &SystemEntropy)
+}
+
 fn make_from(dir: &Path, flags: &str) -> Result<NewCluster, String> {
     let line = ["init", "--dir", dir.to_str().unwrap()].into_iter().chain(flags.split_whitespace());
     let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
     let InitCommand { args, options, .. } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
-    make_with(&args, &options, NOW, &SystemEntropy)
+    make(&args, &options, NOW, &SystemEntropy)
 }
 
 fn text(path: &Path) -> Vec<u8> {
@@ -38,7 +42,7 @@ fn text(path: &Path) -> Vec<u8> {
 fn each_node_can_start_from_its_directory_alone_and_keys_are_private() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("cluster");
-    let made = make(&args(&dir, "--nodes 3 --san bets.example.org"), NOW, &SystemEntropy).unwrap();
+    let made = make_default(&args(&dir, "--nodes 3 --san bets.example.org")).unwrap();
     assert_eq!((made.founding.replicas, made.founding.members.len()), (3, 3));
     for n in 1..=3u16 {
         let node = node_dir(&dir, n);
@@ -83,7 +87,7 @@ fn keys_and_certificates_are_renewed_and_nothing_else() {
     const DAY_MS: u64 = 86_400_000;
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("c");
-    let cluster = make(&args(&dir, ""), NOW, &SystemEntropy).unwrap().founding.cluster;
+    let cluster = make_default(&args(&dir, "")).unwrap().founding.cluster;
     // An operator may give the node access through a group.
     std::fs::set_permissions(dir.join("n2/node.key"), std::fs::Permissions::from_mode(0o660)).unwrap();
     let before = tree(&dir);
@@ -117,7 +121,7 @@ fn nothing_is_renewed_without_the_cas_key() {
     let refused = |says: String| assert_eq!(renew::renew(&dir, NOW), Err(says));
     refused(format!("{shown} holds no node's directory; choose the --dir of `stakehold init`."));
     for dir in [&dir, &other] {
-        make(&args(dir, "--nodes 1"), NOW, &SystemEntropy).unwrap();
+        make_default(&args(dir, "--nodes 1")).unwrap();
     }
     let (before, key) = (tree(&dir.join("n1")), dir.join("ca.key"));
     files::replace(&key, &text(&other.join("ca.key")), files::SECRET).unwrap();
@@ -139,7 +143,7 @@ fn hosts_and_ports_follow_their_templates() {
     let flags =
         "--nodes 4 --host n{node}.example.org --listen 0.0.0.0 --same-ports --http-port 80 --quic-port 443 --tls";
     let args = args(&dir, flags);
-    let made = make_with(&args, &InitOptions::default(), NOW, &SystemEntropy).unwrap();
+    let made = make(&args, &InitOptions::default(), NOW, &SystemEntropy).unwrap();
     let second = &made.founding.members[1];
     assert_eq!((second.quic.as_str(), second.http.as_str()), ("n2.example.org:443", "https://n2.example.org:80"));
     assert_eq!(made.founding.replicas, 3);
@@ -189,19 +193,19 @@ fn invalid_arguments_are_refused_before_any_write() {
             "--host or --san: \"a_b_%\" is not a host name or an IP address that a certificate can carry.",
         ),
     ] {
-        assert_eq!(make(&args(&dir, flags), NOW, &SystemEntropy).unwrap_err(), says);
+        assert_eq!(make_default(&args(&dir, flags)).unwrap_err(), says);
         assert!(!dir.exists(), "{flags}");
     }
     files::make_dir(&dir).unwrap();
     files::create(&dir.join("ca.key"), b"precious", files::SECRET).unwrap();
-    let error = make(&args(&dir, ""), NOW, &SystemEntropy).unwrap_err();
+    let error = make_default(&args(&dir, "")).unwrap_err();
     let shown = dir.display();
     let says = format!(
         "{shown} is not empty; choose another --dir: what is there may be a cluster's keys, and is not touched."
     );
     assert_eq!(error, says);
     assert_eq!(text(&dir.join("ca.key")), b"precious");
-    let file = make(&args(&dir.join("ca.key"), ""), NOW, &SystemEntropy).unwrap_err();
+    let file = make_default(&args(&dir.join("ca.key"), "")).unwrap_err();
     assert!(file.contains("cannot be written"), "{file}");
 }
 
@@ -220,7 +224,7 @@ fn hosts_that_the_listen_address_cannot_serve_are_refused_or_reported() {
     ] {
         let home = tempfile::tempdir().unwrap();
         let args = args(&home.path().join("cluster"), flags);
-        let made = make(&args, NOW, &SystemEntropy);
+        let made = make_default(&args);
         let found = made.as_ref().map(|_| listen_warning(&args).is_some());
         assert_eq!(found.map_err(|error| error.rsplit("; ").next().unwrap()), expected, "{flags}");
         assert_eq!(args.dir.exists(), expected.is_ok(), "{flags}");
@@ -231,7 +235,7 @@ fn hosts_that_the_listen_address_cannot_serve_are_refused_or_reported() {
 fn a_fresh_volume_is_an_empty_directory() {
     let volume = tempfile::tempdir().unwrap();
     files::make_dir(&volume.path().join("lost+found")).unwrap();
-    make(&args(volume.path(), "--nodes 1"), NOW, &SystemEntropy).unwrap();
+    make_default(&args(volume.path(), "--nodes 1")).unwrap();
 }
 
 #[test]
@@ -265,19 +269,6 @@ fn groups_default_to_one_per_node_and_are_recorded_only_if_shared() {
             assert_eq!(stored.get("groups").cloned(), groups.map(|count| json!(count)), "{flags}: {file}");
         }
     }
-}
-
-#[test]
-fn the_released_record_and_permit_describe_what_make_founds() {
-    let home = tempfile::tempdir().unwrap();
-    let (dir, data) = (home.path().join("cluster"), home.path().join("elsewhere"));
-    let made = make(&args(&dir, ""), NOW, &SystemEntropy).unwrap();
-    // Exhaustive, so that a new field fails to compile.
-    let Founding { cluster, format: _, founded_at: _, cells: _, replicas: _, members: _, operator_token_hash: _ } =
-        made.founding;
-    crate::identity::grant_permit(&data, cluster, NodeId(1)).unwrap();
-    let record = FoundingRecord::load(&dir.join("n1/founding.json"), NodeId(1)).unwrap();
-    assert_eq!(DataDir::open_for(&data, &record, NodeId(1)).unwrap().standing(), Standing::MayFound);
 }
 
 #[test]

@@ -62,7 +62,7 @@ pub async fn write(
     report: &Report,
     explain: impl Fn(&BackupError) -> String,
 ) -> Result<(), String> {
-    let made = init::make_with(layout, options, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let made = init::make(layout, options, SystemClock::default().now_ms(), &SystemEntropy)?;
     if let Err(error) = write_nodes(layout, &made, cut, volumes, report).await {
         remove_written(layout);
         return Err(match error {

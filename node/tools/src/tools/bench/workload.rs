@@ -79,7 +79,7 @@ impl Workload {
         (first, orders)
     }
 
-    pub fn reference_text(&self, client: u32, n: u64, to: &mut String) {
+    pub(crate) fn reference_text(&self, client: u32, n: u64, to: &mut String) {
         let _ = write!(to, "b{:x}-{client:x}-{n:x}", self.run);
     }
 

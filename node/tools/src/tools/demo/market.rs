@@ -38,7 +38,7 @@ pub struct LiveMarket<'a> {
 impl<'a> LiveMarket<'a> {
     pub fn new(demo: &'a Demo, series: Series, market: MarketId, odds: Odds) -> Self {
         // The chances come with each move, so the bot needs no initial odds.
-        let stage = Stage { market, runners: Vec::new(), maker: MAKER, taker: TAKER };
+        let stage = Stage { market, maker: MAKER, taker: TAKER };
         let bot = Bot::new(demo.exchange.clone(), stage, demo.entropy.clone(), demo.entropy.next_u64());
         Self { demo, series, market, odds, bot }
     }

@@ -41,7 +41,7 @@ pub async fn run(demo: &Demo, known: impl Iterator<Item = EventId>) {
         let create = MatchAction::Create(Box::new(fixture(EventId(id), demo.clock.now_ms() + LEAD_MS)));
         if let Some(view) = tolerate(call(demo, EventId(id), create).await) {
             let bot = |market: &MatchMarket| {
-                let stage = Stage { market: market.market, runners: Vec::new(), maker: MAKER, taker: TAKER };
+                let stage = Stage { market: market.market, maker: MAKER, taker: TAKER };
                 Bot::new(demo.exchange.clone(), stage, demo.entropy.clone(), demo.entropy.next_u64())
             };
             let mut live =

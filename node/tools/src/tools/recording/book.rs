@@ -139,7 +139,7 @@ impl RecordedMarket {
         self.in_play
     }
 
-    pub fn ladders(&self) -> &Ladders {
+    pub(crate) fn ladders(&self) -> &Ladders {
         &self.ladders
     }
 

@@ -50,7 +50,7 @@ fn not_a_message(error: &serde_json::Error) -> LineError {
 }
 
 /// Whether this line is the end of a truncated recording.
-pub fn ends_within_a_message(line: &[u8]) -> bool {
+pub(crate) fn ends_within_a_message(line: &[u8]) -> bool {
     let mut objects = serde_json::Deserializer::from_slice(line).into_iter::<IgnoredAny>();
     !line.ends_with(b"\n") && objects.any(|object| object.is_err_and(|error| error.is_eof()))
 }

@@ -94,7 +94,7 @@ impl<T> Default for Sides<T> {
 
 impl<T> Sides<T> {
     /// Each list, with the side of its resting orders.
-    pub fn by_side(&self) -> [(Side, &[T]); 2] {
+    pub(crate) fn by_side(&self) -> [(Side, &[T]); 2] {
         [(Side::Lay, &self.to_back), (Side::Back, &self.to_lay)]
     }
 }

@@ -16,10 +16,10 @@ pub mod find;
 pub mod generate;
 pub mod json;
 pub mod message;
-pub mod reader;
+pub(crate) mod reader;
 pub mod source;
 mod storage;
-pub mod survey;
+pub(crate) mod survey;
 
 /// Text from a recording or a file name, with control and other invisible characters escaped.
 pub(crate) fn printable(text: impl std::fmt::Display) -> String {

@@ -1,11 +1,12 @@
 //! A recording that can be read repeatedly: a file, a member of an archive, or a copy of piped input.
 
-use std::{fmt, io, path::Path};
+use std::fmt;
+#[cfg(test)]
+use std::{io, path::Path};
 
-use super::{
-    find::{Entry, find},
-    storage::Extent,
-};
+#[cfg(test)]
+use super::find::{Entry, find};
+use super::storage::Extent;
 
 /// One recording: a byte range of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,10 +22,11 @@ impl fmt::Display for Source {
     }
 }
 
+#[cfg(test)]
 impl Source {
     /// All files behind a path: a file, an archive, a directory, a pipe, or `-` for standard input. A damaged archive
     /// gives those before the damage, then the error.
-    pub fn all_in(path: &Path) -> Vec<io::Result<Source>> {
+    pub(crate) fn all_in(path: &Path) -> Vec<io::Result<Source>> {
         let source = |entry| match entry {
             Entry::File(source) => Some(Ok(source)),
             Entry::Failed { error, .. } => Some(Err(error)),

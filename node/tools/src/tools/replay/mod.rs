@@ -10,18 +10,18 @@
 //!
 //! Parsing is in [`recording`](super::recording), and networking in [`crate::client`].
 
-pub mod caller;
-pub mod checker;
-pub mod desk;
+pub(crate) mod caller;
+pub(crate) mod checker;
+pub(crate) mod desk;
 pub mod driver;
 pub mod file;
-pub mod mirror;
-pub mod outcome;
-pub mod planner;
+pub(crate) mod mirror;
+pub(crate) mod outcome;
+pub(crate) mod planner;
 pub mod play_money;
 pub mod report;
 pub mod run;
 mod selection;
 #[cfg(test)]
 mod tests;
-pub mod trader;
+pub(crate) mod trader;

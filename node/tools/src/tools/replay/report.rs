@@ -79,12 +79,12 @@ impl Notes {
         self.lines.lock().expect("the lock is not poisoned")
     }
 
-    pub fn resynchronised(&self, market: &str, line: u64) {
+    pub(crate) fn resynchronised(&self, market: &str, line: u64) {
         self.resynchronised.fetch_add(1, Ordering::Relaxed);
         self.add(format!("{market}: back in line with the recording at line {line}"));
     }
 
-    pub fn opened_for_a_moment(&self) {
+    pub(crate) fn opened_for_a_moment(&self) {
         self.opened_for_a_moment.fetch_add(1, Ordering::Relaxed);
     }
 
@@ -92,7 +92,7 @@ impl Notes {
         self.unreachable.fetch_add(levels, Ordering::Relaxed);
     }
 
-    pub fn resynchronisations(&self) -> u64 {
+    pub(crate) fn resynchronisations(&self) -> u64 {
         self.resynchronised.load(Ordering::Relaxed)
     }
 

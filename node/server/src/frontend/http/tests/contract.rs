@@ -304,7 +304,7 @@ async fn the_document_knows_every_header_that_is_read_and_sent() {
 /// Schema attributes repeat the bounds as literals, which could drift from the constants.
 #[test]
 fn documented_bounds_match_enforced_bounds() {
-    let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
+    let document: serde_json::Value = serde_json::from_slice(&crate::frontend::http::openapi::JSON).unwrap();
     let bounds: [(&str, &str, u64); 16] = [
         ("PlaceBatch/properties/orders", "maxItems", BATCH_MAX as u64),
         ("ReplaceOrders/properties/orders", "maxItems", CHANGES_MAX as u64),

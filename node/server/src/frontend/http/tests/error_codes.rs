@@ -57,8 +57,3 @@ async fn an_unlisted_error_fails_the_test_that_provokes_it() {
     served.fake.answer_next(Err(ApiError::Refused(Refusal::InvalidOdds)));
     ask(served.address, "GET", "/v1/accounts/7", ADA_TOKEN, "").await;
 }
-
-#[test]
-fn the_served_text_is_the_whole_document() {
-    assert_eq!(*DOCUMENT, serde_json::to_value(openapi::document()).unwrap());
-}

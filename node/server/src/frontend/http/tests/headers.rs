@@ -10,10 +10,7 @@ use super::{
     raw::{Answer, ask, request, send},
     served,
 };
-use crate::frontend::{
-    fake::OPERATOR_TOKEN,
-    http::{answer::reference_of, routes::ROUTES},
-};
+use crate::frontend::{fake::OPERATOR_TOKEN, http::routes::ROUTES};
 
 const DEPOSIT: &str = "/v1/accounts/7/deposit";
 
@@ -51,14 +48,14 @@ async fn a_feed_tells_proxies_not_to_buffer() {
 #[tokio::test]
 async fn the_idempotency_key_is_the_reference_wherever_the_document_says_so() {
     let served = served().await;
-    let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
+    let document: serde_json::Value = serde_json::from_slice(&crate::frontend::http::openapi::JSON).unwrap();
     for route in ROUTES.iter().filter(|route| route.body.is_some() && route.name != "preview_correction") {
         let path = super::sample_path(route);
         let mut body = contract::body(route.name);
         body.as_object_mut().unwrap().remove("reference");
         let answer = ask_with(&served, "Idempotency-Key: k-1", route.method.as_str(), &path, &body.to_string()).await;
         let calls = std::mem::take(&mut *served.fake.calls.lock().unwrap());
-        let used = calls.iter().find_map(|call| Some(reference_of(&call.request)?.as_str()));
+        let used = calls.iter().find_map(|call| Some(call.request.spec().reference?.as_str()));
         // A correction is no call, but its refusal names the reference.
         let refused = (route.name == "correct").then(|| answer.json());
         let used = refused.as_ref().map_or(used, |body| body["error"]["reference"].as_str());

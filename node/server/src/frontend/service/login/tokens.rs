@@ -12,10 +12,10 @@ use stakehold_raft::seam::Entropy;
 
 use crate::frontend::service::auth;
 
-pub const SESSION: &str = "sh_ses_";
-pub const API_KEY: &str = "sh_key_";
-pub const RESET_CODE: &str = "sh_reset_";
-pub const RECOVERY_CODE: &str = "sh_recover_";
+pub(crate) const SESSION: &str = "sh_ses_";
+pub(crate) const API_KEY: &str = "sh_key_";
+pub(crate) const RESET_CODE: &str = "sh_reset_";
+pub(crate) const RECOVERY_CODE: &str = "sh_recover_";
 /// Stands for a correct password until the second factor arrives.
 pub const TICKET: &str = "sh_login_";
 
