@@ -233,7 +233,7 @@ mod tests {
         assert_eq!(error, "--peer n1: write it as nK=HOST:PORT, such as n2=10.0.0.2:9080.");
         assert!(load(&["--log-fromat", "json"]).unwrap_err().contains("--log-format"), "clap suggests");
         for key in KEYS {
-            let value = key.default.unwrap_or(if key.kind == Kind::Boolean { "true" } else { "1" });
+            let value = key.default.unwrap_or(if key.kind == config::keys::Kind::Boolean { "true" } else { "1" });
             load(&[&format!("--{}", key.flag()), value]).expect(key.path);
         }
     }

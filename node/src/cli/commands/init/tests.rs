@@ -50,7 +50,7 @@ fn each_node_can_start_from_its_directory_alone_and_keys_are_private() {
         assert_eq!(config.node, NodeId(n));
         assert_eq!(config.listen_http.to_string(), format!("127.0.0.1:{}", 8080 + n));
         let founding = Founding::load(&config.founding, config.node).unwrap();
-        assert_eq!(founding, made.founding, "all agree");
+        assert_eq!(founding, made.founding.base, "all agree");
         assert_eq!(founding.operator_token_hash, token_hash(&made.operator_token));
         let tls = &config.tls;
         let credentials = Credentials::from_pem(&text(&tls.ca), &text(&tls.cert), &text(&tls.key)).unwrap();
