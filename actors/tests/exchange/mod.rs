@@ -480,6 +480,7 @@ async fn timed(cluster: &Cluster, node: u16, request: Request) -> (Result<Respon
 #[tokio::test(start_paused = true)]
 async fn without_a_quorum_calls_wait_for_an_election_and_then_no_longer() {
     let mut cluster = Cluster::start(4).await;
+    cluster.raise().await;
     let mut accounts = Vec::new();
     for number in 71..79 {
         accounts.push(account(&cluster, number, 100).await);

@@ -165,7 +165,7 @@ def free_ports(count):
     """The first of consecutive ports below the ephemeral range, so that a restarted node finds its own free."""
 
     def attempt():
-        first = random.randrange(20_000, 23_000)
+        first = random.randrange(18_000, 21_000)
         try:
             for port, kind in itertools.product(range(first, first + count), (socket.SOCK_STREAM, socket.SOCK_DGRAM)):
                 with socket.socket(type=kind) as probe:

@@ -88,6 +88,7 @@ def market_in_each_cell(cluster):
 
 
 @pytest.mark.filterwarnings("error::pytest.PytestUnhandledThreadExceptionWarning")
+@pytest.mark.slow
 def test_a_strategy_trades_through_the_loss_of_a_leader(cluster, betfair, traffic, caplog):
     markets, (layer, _) = market_in_each_cell(cluster), cluster.new_account()
     strategy = Cycle(markets.values())

@@ -41,7 +41,9 @@ async fn check_reads(operator: &Caller, expected: &Value) {
 
 async fn check_retries(operator: &Caller, expected: &Value) {
     for retry in expected["retries"].as_array().unwrap() {
-        let (caller, path) = (operator.with_token(&retry["token"]), retry["path"].as_str().unwrap());
+        // A restore gives the operator a new token.
+        let caller = if retry["token"] == expected["token"] { operator } else { &operator.with_token(&retry["token"]) };
+        let path = retry["path"].as_str().unwrap();
         assert_kept(&caller.verdict("POST", path, &retry["body"]).await.1, &retry["answer"], path);
     }
     for login in stories(expected).map(|story| &story["login"]).filter(|login| !login.is_null()) {
@@ -72,7 +74,7 @@ async fn check_cluster(name: &str, nodes: u16) -> (Site, Value) {
     for node in 1..=nodes {
         let is_raised = async || {
             let metrics = metrics::of(&site.api(node).url).await;
-            (0..2).all(|cell| metrics.contains(&format!("stakehold_format{{cell=\"{cell}\"}} {}\n", format::NEWEST)))
+            (0..2).all(|cell| metrics.contains(&format!("stakehold_format{{cell=\"c{cell}\"}} {}\n", format::NEWEST)))
         };
         eventually("the cells have the newest format", is_raised).await;
         check_reads(&site.api(node), &expected).await;

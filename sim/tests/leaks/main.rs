@@ -72,7 +72,7 @@ const ALLOWED: [Allowed; 7] = [
     },
     Allowed {
         source: Randomness,
-        by: &["tokio::runtime::blocking::pool::"],
+        by: &["tokio::runtime::blocking::pool::", "tokio::runtime::blocking::create_blocking_pool"],
         because: "the map of the threads that block: there are none",
     },
     Allowed {

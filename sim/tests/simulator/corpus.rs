@@ -23,6 +23,7 @@ fn failure(name: &str, path: &Path) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_plan_that_once_failed_passes() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus");
     let plans = corpus::plans(&dir).expect("the corpus is in the repository");

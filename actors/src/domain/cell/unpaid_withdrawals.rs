@@ -5,12 +5,31 @@
 use std::collections::BTreeSet;
 
 use super::{Cell, accounts::withdrawal_content};
-use crate::domain::{format, retries::references::Key};
+use crate::domain::{
+    format,
+    retries::references::{Key, Known, Stored},
+    types::{AccountId, Minor, Reference, Refusal},
+};
 
 impl Cell {
     /// `None` before [`format::UNPAID_WITHDRAWALS`].
     pub fn has_unpaid_withdrawals(&self) -> Option<bool> {
         (self.format >= format::UNPAID_WITHDRAWALS).then_some(self.has_unpaid_withdrawals)
+    }
+
+    /// The stored verdict of an instant withdrawal, if it has one.
+    pub(crate) fn verdict_of_withdrawal(
+        &self,
+        account: AccountId,
+        amount: Minor,
+        reference: &Reference,
+    ) -> Option<Result<(), Refusal>> {
+        match self.lookup_call(Key::wallet(account, reference), withdrawal_content(amount)) {
+            Known::New => None,
+            Known::Same(Stored::Wallet { .. }) => Some(Ok(())),
+            Known::Same(Stored::Refused(refusal)) => Some(Err(refusal)),
+            Known::Same(_) | Known::Reused => Some(Err(Refusal::ReferenceReused)),
+        }
     }
 
     /// Verdicts do not say who asked, so the operator's withdrawals count too.

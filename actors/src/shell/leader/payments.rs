@@ -13,6 +13,7 @@ use super::{
 use crate::{
     api::{ApiError, Principal, Response, payments::PaymentRequest},
     domain::{
+        cell::Cell,
         command::Command,
         format::{PAYMENT_SAFEGUARDS, PAYMENTS},
         money::payments::{
@@ -94,8 +95,8 @@ async fn begin(
     let provider =
         limits.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
     let Some((provider, terms)) = provider.zip(limits.payments) else {
-        let is_retry = leader.replica.read(|cell| cell.payment_by_reference(id.account, &reference).is_some());
-        let terms = if has_handling { staff_payouts::terms(leaders, leader, is_retry).await? } else { None };
+        let stored = |cell: &Cell| cell.payment_by_reference(id.account, &reference).map(|_| Ok(()));
+        let terms = if has_handling { staff_payouts::terms(leaders, leader, stored).await? } else { None };
         return Ok(for_staff(terms.ok_or(Refusal::NoProvider)?, id, amount, reference, handling));
     };
     let call = NewPayment {
@@ -119,8 +120,8 @@ pub async fn own_withdrawal(
     reference: Reference,
 ) -> Result<Command, Failure> {
     let limits = &leader.limits;
-    let is_retry = leader.replica.read(|cell| cell.has_withdrawn(account, amount, &reference));
-    if let Some(terms) = staff_payouts::terms(leaders, leader, is_retry).await? {
+    let stored = |cell: &Cell| cell.verdict_of_withdrawal(account, amount, &reference);
+    if let Some(terms) = staff_payouts::terms(leaders, leader, stored).await? {
         let handling = Handling { is_instant: true, approve_unplayed: limits.approve_unplayed, by_staff: true };
         return Ok(Command::Payment(Box::new(for_staff(terms, new_id(leaders, account), amount, reference, handling))));
     }

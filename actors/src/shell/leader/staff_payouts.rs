@@ -6,9 +6,11 @@ use super::{Leaders, cell::CellLeader, direct, formats};
 use crate::{
     api::ApiError,
     domain::{
+        cell::Cell,
         format::{PAYMENT_SAFEGUARDS, UNPAID_WITHDRAWALS},
         money::payments::StaffTerms,
         oversight::admin::{AdminOutcome, AdminQuery, AdminRequest},
+        types::Refusal,
     },
     shell::failure::Failure,
 };
@@ -16,9 +18,13 @@ use crate::{
 const UNDECIDED: &str = "Withdrawals are paused until the operator sets `payments.staff_payouts`. Earlier ones were paid \
                          outside the exchange, so this one could be paid twice. Nothing was debited.";
 
-/// The terms on which staff pay, or `None` if they do not. A retry passes where a new withdrawal would be refused,
-/// because its verdict is stored.
-pub async fn terms(leaders: &Leaders, leader: &CellLeader, is_retry: bool) -> Result<Option<StaffTerms>, Failure> {
+/// The terms on which staff pay, or `None` if they do not. `stored` finds the verdict of a retry, which stands even
+/// while new withdrawals are refused.
+pub async fn terms(
+    leaders: &Leaders,
+    leader: &CellLeader,
+    stored: impl FnOnce(&Cell) -> Option<Result<(), Refusal>>,
+) -> Result<Option<StaffTerms>, Failure> {
     let Some(terms) = leader.limits.staff_payouts else { return Ok(None) };
     let is_default = leader.limits.staff_payouts_by_default;
     // Until then a node of the previous release may lead, and its default is off.
@@ -27,11 +33,16 @@ pub async fn terms(leaders: &Leaders, leader: &CellLeader, is_retry: bool) -> Re
         tracing::warn!(cell = %leader.replica.id, "staff pay withdrawals only from format {needed} on");
         return Ok(None);
     }
-    if is_default && !is_retry && has_unpaid_withdrawals(leaders).await? {
-        tracing::warn!(
-            "a withdrawal was refused: set `payments.staff_payouts` to true if no job pays them, or else to false"
-        );
-        return Err(ApiError::Invalid(UNDECIDED.into()).into());
+    if is_default && has_unpaid_withdrawals(leaders).await? {
+        leader.replica.read_barrier().await?;
+        let Some(verdict) = leader.replica.read(stored) else {
+            tracing::warn!(
+                "a withdrawal was refused: set `payments.staff_payouts`, to false if a job of yours pays them"
+            );
+            return Err(ApiError::Invalid(UNDECIDED.into()).into());
+        };
+        // A refusal is given from here: if it were evicted before the command ran, the retry would count as new.
+        verdict?;
     }
     Ok(Some(terms))
 }

@@ -298,14 +298,12 @@ impl Config {
             };
             put(&mut merged, &o.key, parsed);
         }
-        for key in KEYS {
-            if get(&merged, key.path).is_none() {
-                return Err(ConfigError::Missing {
-                    key: key.path.into(),
-                    variable: key.variable(),
-                    flag: key.flag().into(),
-                });
-            }
+        if let Some(key) = Key::find("node").filter(|key| get(&merged, key.path).is_none()) {
+            return Err(ConfigError::Missing {
+                key: key.path.into(),
+                variable: key.variable(),
+                flag: key.flag().into(),
+            });
         }
         let raw: Raw = Value::Table(merged)
             .try_into()

@@ -201,3 +201,12 @@ fn the_exchange_api_has_a_checked_currency_and_an_empty_address_turns_it_off() {
     assert!(!with("listen.exchange_api", "").unwrap().exchange_api.is_on());
     assert!(with("listen.exchange_stream", "9441").unwrap_err().contains("an IP address and a port"));
 }
+
+#[test]
+fn a_file_that_names_no_policy_gets_the_safe_ones() {
+    let config = Config::parse("node = 1", "file", Path::new("."), &[]).unwrap();
+    assert_eq!(config.default_non_runners, NonRunners::Covered);
+    assert!(config.default_firm_delay && config.access.refuse_common_passwords && config.payments.approve_unplayed);
+    assert_eq!((config.limits.account_work_ms, config.limits.resting_orders), (50, 10_000));
+    assert_eq!(config.payments.staff_payouts, None);
+}

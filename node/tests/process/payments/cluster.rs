@@ -219,6 +219,37 @@ async fn only_a_bet_that_is_won_or_lost_frees_a_deposit_from_approval() {
     assert_eq!([waits(501).await, waits(500).await], [true, false]);
 }
 
+#[tokio::test]
+async fn once_a_customers_withdrawal_has_only_debited_the_operator_must_say_who_pays() {
+    let mut exchange = Exchange::start(1, &[]).await;
+    let mut customers = Vec::new();
+    for account in 1..=4 {
+        customers.push(exchange.customer(account, 1_000).await.retrying());
+    }
+    exchange.operator.post("/v1/accounts/1/withdraw", json!({"amount": 1})).await;
+    let config = exchange.cluster.founded().join("n1/node.toml");
+    let unnamed = std::fs::read_to_string(&config).unwrap();
+    let off = unnamed.replace("# staff_payouts = true", "staff_payouts = false");
+    for (text, customers, reference, status) in [
+        (&unnamed, &customers[..1], "by-staff", 200),
+        (&off, &customers[..1], "by-a-job", 200),
+        (&unnamed, &customers[..], "refused", 400),
+        (&unnamed, &customers[..1], "by-a-job", 200),
+    ] {
+        exchange.cluster.kill(0);
+        std::fs::write(&config, text).unwrap();
+        exchange.cluster.launch_all().await.unwrap();
+        for customer in customers {
+            let body = json!({"amount": 100, "reference": reference});
+            assert_eq!(customer.verdict("POST", &format!("{ME}/withdraw"), &body).await.0, status, "{reference}");
+        }
+        let payments = exchange.operator.clone().retrying().get("/v1/payments").await;
+        assert_eq!(payments["payments"].as_array().unwrap().len(), 1, "{reference}");
+    }
+    assert_eq!(customers[1].code("POST", &format!("{ME}/payments/withdrawals"), json!({"amount": 1})).await, "INVALID");
+    assert_eq!(customers[0].get(ME).await["available"], 799);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_provider_staff_see_a_withdrawal_and_one_of_them_pays_it() {
     let exchange = Exchange::start(1, &[]).await;

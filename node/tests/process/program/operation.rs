@@ -117,12 +117,12 @@ fn a_hangup_drains_a_node_that_writes_to_a_terminal() {
 }
 
 #[test]
-fn a_relative_data_directory_is_found_from_the_shell_or_beside_the_configuration() {
+fn a_relative_data_directory_is_in_the_working_directory_and_never_starts_a_node_empty() {
     let home = Home::found();
     let log = stop(home.start_with(home.serve().current_dir(home.dir()).args(["--data", "n1/data"])));
     assert!(warnings(&log).is_empty() && !home.dir().join("n1/n1").exists(), "{log}");
-    let log = stop(home.start_with(home.serve().current_dir(home.dir()).env("STAKEHOLD_DATA", "data")));
-    assert!(log.contains("WARN STAKEHOLD_DATA data: using") && !home.dir().join("data").exists(), "{log}");
+    let (code, said) = failure(&home.serve().current_dir(home.dir()).env("STAKEHOLD_DATA", "data").output().unwrap());
+    assert!(code == 1 && said.contains("give an absolute path") && !home.dir().join("data").exists(), "{said}");
 }
 
 #[test]

@@ -45,12 +45,13 @@ pub async fn run(session: &Session<'_>, args: BookArgs) -> Result<Output, Client
     };
     let parameters = [
         with_virtual.then(|| "virtual=true".into()),
-        depth.map(|depth| format!("depth={depth}")),
+        depth.map(|depth| format!("depth={}", depth.max(1))),
         cached.then(|| "cached=true".into()),
     ];
     let query = parameters.into_iter().flatten().collect::<Vec<String>>().join("&");
     let path = format!("/v1/markets/{market}/book{}{query}", if query.is_empty() { "" } else { "?" });
-    let book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
+    let mut book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
+    book.truncate(depth.unwrap_or(usize::MAX));
     Ok(Output::with_body(table(view.as_ref(), &book, depth.unwrap_or(3)), &book))
 }
 

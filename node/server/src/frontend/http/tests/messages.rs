@@ -13,7 +13,7 @@ async fn a_wrong_field_is_described_in_the_apis_terms() {
         (r#""start":1811854800"#, "milliseconds since the Unix epoch, not seconds"),
         (r#""start":1811854800000000"#, "after 9999; give milliseconds"),
         (r#""start":"2027-06-01T15:00:00""#, "UTC offset"),
-        (&deep, "`start` does not fit: expected a whole number, not an array"),
+        (&deep, "`start` does not fit: invalid type: sequence, expected a time"),
         (r#""commission_bp":2.5"#, "expected a whole number, not 2.5; it is in basis points"),
         (r#""market_cap":25.00"#, "not 25.00; amounts are whole minor units"),
         (r#""bet_delay_s":70000"#, "70000 is too large; it is in seconds"),

@@ -64,11 +64,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn very_common_passwords_are_refused_if_the_setting_is_on() {
-        let strict = Access { refuse_common_passwords: true, ..Access::default() };
+    fn very_common_passwords_are_refused_unless_the_setting_is_off() {
+        let (strict, lax) = (Access::default(), Access { refuse_common_passwords: false, ..Access::default() });
         for common in ["password", "P@ssw0rd1!", "qwerty123456", "12345678", "987654321", "aaaaaaaa", "12341234"] {
             assert!(check_new(common, &strict).is_err(), "{common}");
-            assert_eq!(check_new(common, &Access::default()), Ok(()));
+            assert_eq!(check_new(common, &lax), Ok(()));
         }
         for other in ["a long password", "correct horse battery", "monkey-73916-2804", "83920174"] {
             assert_eq!(check_new(other, &strict), Ok(()), "{other}");
