@@ -486,7 +486,7 @@ impl Cell {
             self.date_ceilings();
         }
         if self.format < format::UNPAID_WITHDRAWALS && format >= format::UNPAID_WITHDRAWALS {
-            self.backfill_unpaid_withdrawals();
+            self.has_unpaid_withdrawals = self.has_unpaid_receipts();
         }
         let had_journal = self.has_journal();
         self.format = self.format.max(format);

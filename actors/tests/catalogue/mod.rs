@@ -14,4 +14,5 @@ mod products;
 mod protection;
 mod rig;
 mod screens;
+mod unpaid_withdrawals;
 mod upgrade;

@@ -50,7 +50,8 @@ impl Cell {
     /// sessions. `latest` is the newest known state of this cell; credentials that it has revoked are revoked here.
     pub fn recover(&mut self, stamp: Stamp, latest: Option<&Cell>, out: &mut Out<Self>) -> Recovered {
         self.with_context(stamp, out, |cell, _| cell.raise(format::NEWEST, stamp));
-        self.has_unpaid_withdrawals |= latest.is_some_and(|cell| cell.has_unpaid_withdrawals);
+        self.has_unpaid_withdrawals |=
+            latest.is_some_and(|cell| cell.has_unpaid_withdrawals().unwrap_or_else(|| cell.has_unpaid_receipts()));
         self.head.orders = latest.map_or(0, |cell| cell.head.orders).max(self.head.orders) + ORDERS_JUMP;
         self.head.markets = latest.map_or(0, |cell| cell.head.markets).max(self.head.markets) + MARKETS_JUMP;
         let last_ticket = latest.map_or(0, |cell| cell.sportsbook.house.last_ticket);

@@ -32,12 +32,11 @@ impl Cell {
         }
     }
 
-    /// Verdicts do not say who asked, so the operator's withdrawals count too.
-    pub(super) fn backfill_unpaid_withdrawals(&mut self) {
+    /// The answer for an older format. Verdicts do not say who asked, so the operator's withdrawals count too.
+    pub(super) fn has_unpaid_receipts(&self) -> bool {
         let payments = self.payments.all().map(|payment| Key::wallet(payment.call.id.account, &payment.call.reference));
         let paid: BTreeSet<Key> = payments.collect();
         let mut receipts = self.verdicts.calls.receipts().chain(self.verdicts.unassigned.receipts());
-        self.has_unpaid_withdrawals =
-            receipts.any(|(key, content, amount)| content == withdrawal_content(amount) && !paid.contains(&key));
+        receipts.any(|(key, content, amount)| content == withdrawal_content(amount) && !paid.contains(&key))
     }
 }

@@ -15,8 +15,10 @@ use crate::{
     shell::failure::Failure,
 };
 
-const UNDECIDED: &str = "Withdrawals are paused until the operator sets `payments.staff_payouts`. Earlier ones were paid \
-                         outside the exchange, so this one could be paid twice. Nothing was debited.";
+const UNDECIDED: &str = "Withdrawals are paused, and nothing was debited. Earlier ones were paid outside the exchange, so \
+                         the operator must first say who pays them now, with `payments.staff_payouts`.";
+const NOT_UPGRADED: &str = "Withdrawals are paused, and nothing was debited. Staff pay them once all nodes are upgraded, \
+                            unless the operator sets `payments.staff_payouts` to false.";
 
 /// The terms on which staff pay, or `None` if they do not. `stored` finds the verdict of a retry, which stands even
 /// while new withdrawals are refused.
@@ -27,24 +29,23 @@ pub async fn terms(
 ) -> Result<Option<StaffTerms>, Failure> {
     let Some(terms) = leader.limits.staff_payouts else { return Ok(None) };
     let is_default = leader.limits.staff_payouts_by_default;
-    // Until then a node of the previous release may lead, and its default is off.
     let needed = if is_default { UNPAID_WITHDRAWALS } else { PAYMENT_SAFEGUARDS };
-    if formats::current(&leader.replica, needed).await? < needed {
-        tracing::warn!(cell = %leader.replica.id, "staff pay withdrawals only from format {needed} on");
-        return Ok(None);
-    }
-    if is_default && has_unpaid_withdrawals(leaders).await? {
-        leader.replica.read_barrier().await?;
-        let Some(verdict) = leader.replica.read(stored) else {
-            tracing::warn!(
-                "a withdrawal was refused: set `payments.staff_payouts`, to false if a job of yours pays them"
-            );
-            return Err(ApiError::Invalid(UNDECIDED.into()).into());
-        };
-        // A refusal is given from here: if it were evicted before the command ran, the retry would count as new.
-        verdict?;
-    }
-    Ok(Some(terms))
+    let format = formats::current(&leader.replica, needed).await?;
+    let why = if format < needed {
+        NOT_UPGRADED
+    } else if is_default && has_unpaid_withdrawals(leaders).await? {
+        UNDECIDED
+    } else {
+        return Ok(Some(terms));
+    };
+    leader.replica.read_barrier().await?;
+    let Some(verdict) = leader.replica.read(stored) else {
+        tracing::warn!(cell = %leader.replica.id, "a customer was refused: {why}");
+        return Err(ApiError::Invalid(why.into()).into());
+    };
+    // A refusal is given from here: if it were evicted before the command ran, the retry would count as new.
+    verdict?;
+    Ok((format >= PAYMENT_SAFEGUARDS).then_some(terms))
 }
 
 /// Asks every cell once. Without the setting, no customer can change the answer.

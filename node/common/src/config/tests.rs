@@ -166,9 +166,10 @@ fn the_annotated_file_sets_only_the_given_values() {
             _ => format!("{line}\n"),
         })
         .collect();
+    let payments = payments::Payments { staff_payouts: Some(true), ..config.payments.clone() };
     assert_eq!(
         parse(&uncommented, &[]).unwrap(),
-        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, ..config }
+        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, payments, ..config }
     );
 }
 

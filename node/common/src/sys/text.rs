@@ -2,22 +2,21 @@
 
 use std::io::Read;
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-/// The text of a whole file, with `\n` for every kind of line end. A byte order mark decides the encoding, and
-/// `chardetng` guesses it otherwise.
+/// The text of a whole file, with `\n` for every kind of line end. It is UTF-8, or UTF-16 with a byte order mark.
+///
+/// Other bytes become U+FFFD, which a caller refuses where it matters. A guessed code page is often wrong for a list of
+/// names, and a misspelt team would be another match.
 pub fn decode(bytes: &[u8]) -> String {
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    detector.feed(bytes, true);
-    let (text, ..) = detector.guess(None, Utf8Detection::Allow).decode(bytes);
+    let (text, ..) = UTF_8.decode(bytes);
     text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// Converts a stream that begins with a byte order mark to UTF-8, and passes any other on as it is. It guesses nothing,
-/// so it also suits passwords.
+/// Converts a stream that begins with a byte order mark to UTF-8, and passes any other on as it is.
 pub fn reader(input: impl Read) -> impl Read {
     DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
 }
@@ -43,7 +42,7 @@ mod tests {
         assert_eq!(decode(b"a\r\nb\rc"), "a\nb\nc");
 
         let latin1: Vec<u8> = text.chars().map(|c| c as u8).collect();
-        assert_eq!(decode(&latin1), text);
+        assert!(decode(&latin1).starts_with("K\u{fffd}ln gegen"));
         assert!(std::io::read_to_string(reader(&latin1[..])).is_err());
     }
 }

@@ -52,7 +52,7 @@ use crate::{
         payments::{self, Providers},
     },
     sys::{
-        descriptors, files,
+        descriptors, files, text,
         threads::Threads,
         world::{NodeFate, SystemClock, SystemEntropy},
     },
@@ -479,7 +479,9 @@ fn credentials(config: &Config) -> Result<Credentials, StartError> {
     Ok(Credentials::from_pem(&read(&config.tls.ca)?, &read(&config.tls.cert)?, &read(&config.tls.key)?)?)
 }
 
+/// A PEM file.
 fn read(path: &std::path::Path) -> Result<Vec<u8>, StartError> {
     let failed = |error: String| StartError::File { path: path.display().to_string(), error };
-    files::read(path).map_err(|e| failed(e.to_string()))?.ok_or_else(|| failed("there is no such file".into()))
+    let bytes = files::read(path).map_err(|e| failed(e.to_string()))?;
+    Ok(text::decode(&bytes.ok_or_else(|| failed("there is no such file".into()))?).into_bytes())
 }

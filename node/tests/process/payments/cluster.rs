@@ -251,6 +251,24 @@ async fn once_a_customers_withdrawal_has_only_debited_the_operator_must_say_who_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_format_in_which_staff_cannot_pay_debits_only_if_the_operator_has_said_so() {
+    for (format, setting, code, available) in
+        [("12", None, "INVALID", 1_000), ("11", Some("true"), "INVALID", 1_000), ("11", Some("false"), "OK", 900)]
+    {
+        let settings =
+            Vec::from_iter(setting.map(|on| ("PAYMENTS_STAFF_PAYOUTS", on)).into_iter().chain([("FORMAT", format)]));
+        let exchange = Exchange::start(1, &settings).await;
+        let customer = exchange.customer(7, 1_000).await;
+        assert_eq!(
+            customer.code("POST", &format!("{ME}/withdraw"), json!({"amount": 100})).await,
+            code,
+            "{settings:?}"
+        );
+        assert_eq!(customer.get(ME).await["available"], available);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn without_a_provider_staff_see_a_withdrawal_and_one_of_them_pays_it() {
     let exchange = Exchange::start(1, &[]).await;
     let customer = exchange.customer(7, 50_000).await;

@@ -29,7 +29,9 @@ pub enum Fix {
         orders: Vec<u64>,
         account: Option<u64>,
         /// The first and the last millisecond.
+        #[serde(default, deserialize_with = "super::time::optional")]
         from: Option<u64>,
+        #[serde(default, deserialize_with = "super::time::optional")]
         to: Option<u64>,
     },
     /// Replaces a removed runner's reduction factor, in thousandths of a percent.

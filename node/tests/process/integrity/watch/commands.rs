@@ -33,7 +33,7 @@ fn unusable_files_are_named_with_their_cause() {
     for (args, text, cause) in [
         (&["scan", "file"][..], format!("{first}\n{}", &first[..40]).into_bytes(), "file: line 2 is not a JSON event"),
         (&["scan", "file"], fill.into(), "missing field `market`"),
-        (&["scan", "file"], b"\xff\xfe{\0".into(), "not UTF-8"),
+        (&["scan", "file"], b"\x1f\x8b\x08".into(), "not UTF-8"),
         (&["scan", "absent"], Vec::new(), "absent cannot be read"),
         (&["scan", "absent", "--settings", "file"], b"wash = 1".into(), "file: line 1: unknown field `wash`"),
         (&["eval", "file"], first.clone().into(), "file holds no recorded market"),
