@@ -73,6 +73,7 @@ def test_a_public_page_is_accessible(dev, new_page, inspect, name, path):
 
 
 @pytest.mark.parametrize(("name", "screen"), SCREENS.items(), ids=list(SCREENS))
+@pytest.mark.slow
 def test_a_screen_is_accessible(dev, market, case, visit, inspect, name, screen):
     account = None if screen.startswith("/operator") else dev.accounts[0]
     page = visit(dev, screen.format(market=market, case=case), account)
@@ -83,6 +84,7 @@ def test_a_screen_is_accessible(dev, market, case, visit, inspect, name, screen)
     inspect(page, name)
 
 
+@pytest.mark.slow
 def test_the_demo_takes_a_yankee_on_accessible_screens(dev, visit, inspect):
     offers = dev.get("/sportsbook/odds")["markets"]
     page = visit(dev, "/sportsbook", dev.accounts[0])

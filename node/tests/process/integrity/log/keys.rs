@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use stakehold_tools::tools::harness::Ports;
 
-use super::support::{assert_fails, bet, call, open_accounts, open_market, run, success, text, until_published};
+use super::support::{assert_fails, bet, open_accounts, open_market, run, success, text, until_published};
 use crate::support::{eventually, exchange::Exchange};
 
 #[tokio::test]
@@ -40,7 +40,9 @@ async fn a_cluster_without_a_key_takes_bets_and_signs_once_one_replica_has_one()
     exchange.cluster.set("LOG_KEY", "");
     (0..2).for_each(|node| exchange.cluster.kill(node));
     exchange.cluster.launch_all().await.unwrap();
-    call(&operator, "POST", "/v1/cluster/nodes/3/drain", json!({})).await;
+    // Refused until the restarted nodes count as up.
+    let drain = async || operator.code("POST", "/v1/cluster/nodes/3/drain", json!({})).await == "OK";
+    eventually("the third node is drained", drain).await;
     eventually("the third node leads no cell", async || {
         let cells = operator.get("/v1/cluster").await["cells"].clone();
         cells.as_array().unwrap().iter().all(|cell| cell["leader"] == 1 || cell["leader"] == 2)
