@@ -9,7 +9,7 @@
 //! | [`sportsbook`] | Fixed-odds tickets |
 //! | [`money`] | Wallets, the ledger and payments |
 //! | [`listing`] | Events and the catalogue |
-//! | [`matches`] | Scores, and the markets that they settle |
+//! | [`matches`](mod@matches) | Scores, and the markets that they settle |
 //! | [`reads`] | Read models |
 //! | [`oversight`] | Logins, people, staff, cases, corrections and player protection |
 //! | [`retries`] | Deduplication |
