@@ -104,10 +104,8 @@ def test_a_debt_holds_the_gain_until_it_is_written_off(dev, staff, visit, inspec
     dev.bet(hedger, market, "LAY", 1_000, 1_000)
     dev.post(f"/markets/{market}/settle", winners=[1])
     wait_for(lambda: wallet(dev, third)[1] == 0)
-    preview = ["--json", "corrections", "void-bets", market, "--order", back, "--dry-run"]
-    # Refused until the settlement has ended, which is just after its last payout.
-    accounts = wait_for(lambda: json.loads(ctl(dev, staff[0], *preview)).get("accounts"))
-    assert [(row["least"], row["would_owe"]) for row in accounts] == [(-9_000, 8_000), (9_000, 0)]
+    preview = ctl(dev, staff[0], "--json", "corrections", "void-bets", market, "--order", back, "--dry-run")
+    assert [(row["least"], row["would_owe"]) for row in json.loads(preview)["accounts"]] == [(-9_000, 8_000), (9_000, 0)]
 
     page = visit(dev, f"/operator/markets/{market}", staff[0])
     button(page, f"Void order {back}").click()

@@ -53,6 +53,11 @@ impl<'de> Visitor<'de> for Time {
         Ok(None)
     }
 
+    /// A `null` inside a tagged enum.
+    fn visit_unit<E: Error>(self) -> Result<Self::Value, E> {
+        Ok(None)
+    }
+
     fn visit_some<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
         deserializer.deserialize_any(self)
     }
