@@ -35,7 +35,7 @@ pub use self::{
     store::{MemoryStore, Store},
     verify::{Verified, verify},
 };
-use crate::{machine::Stamp, seal::SealError};
+use crate::{ids::CellId, machine::Stamp, seal::SealError};
 
 /// Why a backup cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -52,8 +52,10 @@ pub enum BackupError {
     Newer { object: String },
     #[error("there is no backup: the object `start` is missing")]
     Empty,
-    #[error("the object `start` shows a backup of another cluster")]
+    #[error("the object `start` shows a backup of another cluster, or of an earlier founding")]
     OtherCluster,
+    #[error("the log of {group} has gone back from entry {from} to {to}, so the cluster has lost what the backup has")]
+    WentBackwards { group: CellId, from: u64, to: u64 },
     #[error("another process has written the object `{object}`")]
     OtherWriter { object: String },
     #[error("the backup has no restorable point, because its first base was not completed")]

@@ -277,6 +277,11 @@ impl Wal {
         self.shared.pinning(keep)
     }
 
+    /// Retires every segment that has data, as a [scrub](Self::scrub) retires a damaged one. False if that has to wait.
+    pub fn retire_all(&self) -> bool {
+        self.shared.outdate(|_| true)
+    }
+
     /// Index of the group's first live entry in the oldest segment that it pins. [`Record::Carry`] should start there.
     pub fn oldest_entry(&self, group: Group) -> Option<u64> {
         self.shared.oldest_entry(group)

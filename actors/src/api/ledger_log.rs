@@ -18,6 +18,8 @@ pub struct LogReplica {
     /// The position after the newest record. `None` if the cell's format has no journal.
     pub end: Option<Position>,
     pub has_whole_journal: bool,
+    /// Whether `journal_keep_days` is set. `None` while this node cannot tell.
+    pub trims_journal: Option<bool>,
     pub leads: bool,
     /// The cell's other voters.
     pub peers: Vec<NodeId>,

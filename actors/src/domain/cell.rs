@@ -1,17 +1,17 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
-//! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
+//! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`, `people`, `links`, `notices`.
 //! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unpaid_withdrawals`, `unplayed`, `lost_payments`.
-//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`.
+//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`, `related`.
 //! - Tickets and fixed odds: `sportsbook`.
-//! - Administration: `acts`, `approvals`, `admin`, `cases`, `corrections`, `debts`.
+//! - Administration: `acts`, `approvals`, `tallies`, `admin`, `cases`, `corrections`, `debts`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
 //! - The record of all changes: `journal`, `ledger_log`.
 //! - Reads: [`views`], `audit`, `payouts`, `snapshot`.
-//! - After a restore: `recovery`.
+//! - After a restore: `recovery`, `lost_withdrawals`.
 //! - Memory access: `markets`, `prefetch`.
 
 mod accounts;
@@ -39,10 +39,13 @@ mod heartbeat;
 mod journal;
 mod ledger_log;
 mod lifecycle;
+mod links;
 mod logins;
 mod lost_payments;
+mod lost_withdrawals;
 mod markets;
 mod matches;
+mod notices;
 mod order_details;
 mod orders;
 mod payment_postings;
@@ -53,6 +56,7 @@ mod prefetch;
 mod protection;
 mod recovery;
 mod refusals;
+mod related;
 mod scores;
 mod service_keys;
 mod settle;
@@ -60,6 +64,7 @@ mod snapshot;
 mod sportsbook;
 mod staff_payouts;
 mod steps;
+mod tallies;
 mod unpaid_withdrawals;
 mod unplayed;
 pub mod views;
@@ -85,6 +90,7 @@ use self::{
     heartbeat::Expiry,
     journal::Recorder,
     markets::Markets,
+    related::News,
     settle::ACCOUNTS_PER_STEP,
 };
 pub use self::{
@@ -121,7 +127,7 @@ use super::{
     oversight::{admin::AdminState, cases::Cases, ledger_log::LedgerLog, login::Logins, protection::Protections},
     retries::references::References,
     sportsbook::state::Sportsbook,
-    types::{AccountId, EventId, MarketId, MarketStatus, OrderId, Refusal},
+    types::{AccountId, EventId, MarketId, MarketStatus, Minor, OrderId, Reference, Refusal},
 };
 
 /// A shard of the exchange: a deterministic state machine that holds many wallets and markets, and their ledger.
@@ -185,6 +191,10 @@ pub struct Cell {
     logins: Logins,
     payments: Payments,
     has_unpaid_withdrawals: bool,
+    /// The withdrawals that a restore has lost, until each is booked again or dismissed.
+    lost_withdrawals: Arc<BTreeMap<AccountId, Vec<(Reference, Minor)>>>,
+    /// What related markets have revealed about each market.
+    news: Arc<BTreeMap<MarketId, Vec<News>>>,
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
@@ -276,6 +286,8 @@ impl Cell {
             logins: Logins::default(),
             payments: Payments::default(),
             has_unpaid_withdrawals: false,
+            lost_withdrawals: Arc::default(),
+            news: Arc::default(),
             admin: AdminState::default(),
             protections: Protections::default(),
             cases: Arc::default(),
@@ -432,7 +444,7 @@ impl Cell {
             Command::Step => self.step_early(ctx),
             Command::OpenLog { secret } => self.open_log(secret),
             Command::Raise { format } => {
-                self.raise(format, ctx.stamp);
+                self.raise(ctx, format);
                 Ok(Verdict::Done)
             }
         }
@@ -465,7 +477,8 @@ impl Cell {
     ///
     /// # Panics
     /// If this node does not support the format. The replica must halt, since it cannot apply the entries that follow.
-    fn raise(&mut self, format: u16, stamp: Stamp) {
+    fn raise(&mut self, ctx: &mut ApplyContext<'_>, format: u16) {
+        let (stamp, before) = (ctx.stamp, self.format);
         reached!("format.raised", format > self.format);
         if self.format < format::ANSWERS_BY_MARKET && format >= format::ANSWERS_BY_MARKET {
             self.sort_verdicts();
@@ -493,6 +506,16 @@ impl Cell {
         assert!(self.format <= self.max_format, "{}", snapshot::too_new(self.format, self.max_format));
         if self.has_journal() && !had_journal {
             self.open_journal(stamp);
+        }
+        let reaches = |new: u16| before < new && format >= new;
+        if reaches(format::STAFF_SAFEGUARDS) {
+            self.adopt_safeguards(ctx);
+        }
+        if reaches(format::CUSTOMER_SAFEGUARDS) {
+            self.admin.people.mark_all_unlinked();
+        }
+        if reaches(format::KNOWN_OUTCOMES) {
+            self.guard_old_markets(ctx);
         }
     }
 
@@ -578,6 +601,7 @@ impl Machine for Cell {
                 Message::Forget { key, account } => cell.forget(key, account),
                 Message::Correction(message) => cell.correction_message(ctx, *message),
                 Message::Sportsbook(message) => cell.book_message(ctx, from, *message),
+                Message::Oversight(message) => cell.oversee(ctx, *message),
             }
         });
     }

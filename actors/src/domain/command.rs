@@ -7,6 +7,10 @@
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
+use super::oversight::{
+    admin::{Claim, Safeguards},
+    links::LinkMessage,
+};
 use super::{
     listing::{
         catalogue::{MarketState, MarketUpdate},
@@ -559,6 +563,23 @@ pub enum Message {
         is_stopped: bool,
     },
     Correction(Box<CorrectionMessage>),
+    /// From format 13 on. It raises its receiver to that format.
+    Oversight(Box<Oversight>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Oversight {
+    /// From the home cell.
+    Rules(Policy, Safeguards),
+    /// For the home cell: what has run of a claim.
+    Counted(Claim),
+    Link(LinkMessage),
+}
+
+impl From<Oversight> for Message {
+    fn from(message: Oversight) -> Self {
+        Self::Oversight(Box::new(message))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -146,5 +146,21 @@ pub const CORRECTIONS: u16 = 12;
 /// A cell remembers whether withdrawals were paid outside the exchange.
 pub const UNPAID_WITHDRAWALS: u16 = 13;
 
+/// The cluster has replicated settings. No cell of an older cluster is raised to this before they are in force.
+pub const CLUSTER_SETTINGS: u16 = 13;
+
+/// Four eyes bind staff by default, and their acts add up over all cells. Winnings rest before a payout.
+pub const STAFF_SAFEGUARDS: u16 = 13;
+
+/// An exclusion reaches the person's other accounts, a recovery suspends keys, and notices wait in the cell.
+pub const CUSTOMER_SAFEGUARDS: u16 = 13;
+
+/// No offer stands on a known outcome: after the start, on a ruled-out runner, or in a related market. A cash-out is
+/// bounded by the last traded prices.
+pub const KNOWN_OUTCOMES: u16 = 13;
+
+/// A withdrawal follows its provider after a return, and one that a restore has lost holds the account's others.
+pub const PAID_ONCE: u16 = 13;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 13;

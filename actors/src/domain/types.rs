@@ -380,6 +380,8 @@ pub enum Refusal {
     NothingToCorrect,
     CorrectionTooLarge,
     CorrectionUnpaid,
+    /// A related market has a non-runner or a result that this one has not dealt with.
+    RelatedMarketChanged,
 }
 
 impl Refusal {
@@ -396,7 +398,7 @@ impl Refusal {
                 "The market was suspended or turned in-play before the order's turn; look at it and place again."
             }
             Refusal::InvalidRunner => "The market has no such runner.",
-            Refusal::RunnerRemoved => "The runner was removed from the market.",
+            Refusal::RunnerRemoved => "The runner has been removed, or the score has ruled it out.",
             Refusal::InvalidOdds => "The price is not on the odds ladder; choose a neighbouring step.",
             Refusal::InvalidSize => "The size is below the market's minimum or above its maximum.",
             Refusal::InvalidMinFill => {
@@ -500,6 +502,9 @@ impl Refusal {
                 "The score has decided this market, so it stays shut; correct the score if it is wrong."
             }
             Refusal::NoStartTime => "The match has no start; postpone it to a time before you open it.",
+            Refusal::RelatedMarketChanged => {
+                "A market with the same runners has a non-runner or a result; do the same here, or dismiss it."
+            }
             Refusal::MatchBegun => {
                 "The match has begun, so only a market in play can open; turn it in-play, or move its start."
             }
@@ -601,6 +606,13 @@ impl MarketDefinition {
 pub struct RunnerDefinition {
     pub id: RunnerId,
     pub name: String,
+}
+
+impl RunnerDefinition {
+    /// Whether two markets of an event mean the same runner.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.id == other.id && self.name.trim().eq_ignore_ascii_case(other.name.trim())
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

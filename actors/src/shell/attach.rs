@@ -27,7 +27,8 @@ impl Attachments {
     /// Creates the state of a new replica. It serves no call until its [tasks](Self::start_tasks) run.
     pub fn attach(&self, group: Arc<Group<ExchangeMachine>>) {
         let replica = Arc::new(CellReplica::new(group, self.router.world.clock.clone()));
-        self.leaders.local.set(replica.id, Some(Arc::new(CellLeader::new(replica.clone(), self.limits.clone()))));
+        let leader = CellLeader::new(replica.clone(), self.limits.clone(), self.router.settings.clone());
+        self.leaders.local.set(replica.id, Some(Arc::new(leader)));
         self.feeds.local.set(replica.id, Some(Arc::new(CellFeed::new(replica.clone()))));
         self.replicas.set(replica.id, Some(replica));
     }

@@ -27,12 +27,14 @@ use super::{
     replica::{
         ExchangeMachine, LocalCells,
         hold::{Gap, Hold},
+        settings::Applied,
     },
     router::{
         Router,
         call::{LocalHandler, route, route_because},
         rpc::{PeerRequest, PeerResponse, decode, encode},
     },
+    settings::Electorate,
     sportsbook::BookGateway,
     status::{
         Status,
@@ -41,6 +43,7 @@ use super::{
         troubles::troubles,
     },
     trace::{Span, SpanContext, Tracer},
+    voting::Voting,
 };
 use crate::{
     api::{
@@ -55,11 +58,12 @@ use crate::{
         listing::catalogue::MarketState,
         money::payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
         oversight::{
-            admin::{AdminOutcome, AdminRequest},
+            admin::{AdminOutcome, AdminRequest, HOME},
             login::{LoginOutcome, LoginRequest},
+            notices::Notice,
         },
         sportsbook::HouseTotals,
-        types::{MarketId, Refusal},
+        types::{AccountId, MarketId, Refusal},
     },
 };
 
@@ -76,9 +80,7 @@ pub struct Exchange {
     journals: Journals,
     status: Status,
     stats: Stats,
-    /// Whether customers may use [`Request::Withdraw`].
-    instant_withdrawals: bool,
-    has_provider: bool,
+    pub(super) voting: Arc<Voting>,
     tracer: OnceLock<Arc<dyn Tracer>>,
 }
 
@@ -86,12 +88,10 @@ pub struct Exchange {
 impl Exchange {
     /// Starts the background tasks of all local cells, and begins to serve peers.
     pub fn start(world: World, host: Arc<Host<ExchangeMachine>>, cells: Cells, limits: Limits) -> Arc<Self> {
-        let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
+        let router = Arc::new(Router::new(world, host.clone(), cells, &limits));
         let (replicas, leaders) = (LocalCells::default(), Arc::new(Leaders::new(router.clone(), &limits)));
         let feeds = Arc::new(Feeds::new(router.clone()));
-        let instant_withdrawals = limits.allows_unpaid_withdrawals()
-            || limits.staff_payouts.is_some() && limits.payments.is_some_and(|terms| terms.withdrawals.is_none());
-        let (has_provider, queries) = (limits.payments.is_some(), Queries::new(host.clone(), &limits));
+        let queries = Queries::new(host.clone(), &limits);
         let mut attachments = Attachments {
             router: router.clone(),
             limits,
@@ -101,17 +101,17 @@ impl Exchange {
             tasks: BTreeMap::new(),
         };
         cells.all().filter_map(|cell| host.replica(cell)).for_each(|group| attachments.attach(group));
+        let auth = Auth::start(router.clone());
         let exchange = Arc::new_cyclic(|this| Self {
             this: this.clone(),
             leaders,
-            auth: Auth::start(router.clone()),
+            voting: Voting::start(router.clone(), auth.clone()),
+            auth,
             queries,
             auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
             feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
-            instant_withdrawals,
-            has_provider,
             tracer: OnceLock::new(),
             status: Status::new(router.clone(), replicas.clone()),
             router,
@@ -174,13 +174,18 @@ impl Exchange {
     async fn dispatch(&self, call: &Call, reason: &str) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         // An instant withdrawal only debits the wallet, so a customer must go through the provider.
-        if !self.instant_withdrawals
-            && matches!((call.principal, &call.request), (Principal::Account(_), Request::Withdraw { .. }))
+        if matches!((call.principal, &call.request), (Principal::Account(_), Request::Withdraw { .. }))
+            && !self.settings().rules.allows_instant_withdrawals()
         {
             return Err(ApiError::Forbidden);
         }
         call.request.validate()?;
-        if call.request.spec().guards.is_held_after_restore && self.hold().is_some() {
+        // Only the account's cell can tell a withdrawal that books a lost one.
+        let may_book = matches!(
+            (call.principal, &call.request),
+            (Principal::Operator | Principal::Staff { .. }, Request::Withdraw { .. })
+        );
+        if call.request.spec().guards.is_held_after_restore && !may_book && self.hold().is_some() {
             return Err(ApiError::Held);
         }
         // A lost account may have had that number, and the provider may have paid that withdrawal.
@@ -346,10 +351,10 @@ impl Exchange {
         steps
     }
 
-    /// False if this node's replicas show that the cells cannot [revise](PaymentCommand::Revise) a deposit yet.
-    pub(crate) fn may_revise_payments(&self) -> bool {
-        let formats = self.replicas.iter().map(|replica| replica.read(crate::domain::cell::Cell::format));
-        formats.max().is_none_or(|format| format >= crate::domain::format::PAYMENT_SAFEGUARDS)
+    /// False if this node's replicas show that the cells have an older format.
+    pub fn has_format(&self, needed: u16) -> bool {
+        let formats = self.replicas.iter().map(|replica| replica.read(Cell::format));
+        formats.max().is_none_or(|format| format >= needed)
     }
 
     /// Commits any command that no client asks for through the cell's leader, and returns the payment.
@@ -375,12 +380,32 @@ impl Exchange {
     }
 
     fn awaits_reconciliation(&self) -> bool {
-        let is_open = |gap: Gap| !gap.is_reconciled && (gap.had_provider || self.has_provider);
+        let has_provider = self.router.settings.own.rules.payments.is_some();
+        let is_open = |gap: Gap| !gap.is_reconciled && (gap.had_provider || has_provider);
         self.gap().is_some_and(is_open) && self.hold().is_some()
     }
 
     pub fn leads(&self, cell: CellId) -> bool {
         self.replicas.get(cell).is_some_and(|replica| replica.group.is_leader())
+    }
+}
+
+/// The [cluster's settings](super::settings), according to this node's replica.
+impl Exchange {
+    pub fn settings(&self) -> Arc<Applied> {
+        self.router.settings.applied()
+    }
+
+    pub fn electorate(&self) -> Electorate {
+        self.router.settings.electorate()
+    }
+
+    /// Answers a request of the backup's shipper.
+    ///
+    /// # Errors
+    /// See [`Host::serve_backup`].
+    pub async fn serve_backup(&self, request: &[u8]) -> Result<bytes::Bytes, String> {
+        self.router.host.serve_backup(request, self.voting.founding_id()).await
     }
 }
 
@@ -441,6 +466,18 @@ impl LocalHandler for Exchange {
             }
             if call.request.is_read() {
                 return Box::pin(self.queries.serve(&leader.replica, call)).await;
+            }
+            if let Request::Withdraw { account, amount, ref reference } = call.request
+                && self.hold().is_some()
+                && !leader.replica.read(|cell| {
+                    cell.is_lost_withdrawal(account, amount, reference)
+                        || cell.has_withdrawn(account, amount, reference)
+                })
+            {
+                return Err(ApiError::Held.into());
+            }
+            if matches!(call.request, Request::Deposit { .. } | Request::Payment(PaymentRequest::Begin { .. })) {
+                Box::pin(self.voting.fix_currency()).await?;
             }
             let served = leader::requests::serve(&self.leaders, leader, call, first_sent, reason).await;
             self.queries.complete_write(&self.leaders, leader, &call.request, served).await
@@ -589,10 +626,13 @@ impl Exchange {
         if !self.knows_tokens() {
             return Err("the meta cell's records are not here yet".into());
         }
-        if self.has_token_lease() {
+        if !self.has_token_lease() {
+            return Err("no majority has confirmed lately which tokens are good".into());
+        }
+        if self.voting.has_voted() {
             Ok(())
         } else {
-            Err("no majority has confirmed lately which tokens are good".into())
+            Err("the cluster has not counted this node's settings yet".into())
         }
     }
 
@@ -660,8 +700,10 @@ impl Exchange {
     /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
     pub fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
         let now = self.router.now_ms();
-        let count =
-            |cell: &Cell| [cell.open_cases(), cell.holding_cases(now).count() as u64, cell.barred_accounts(now)];
+        let count = |cell: &Cell| {
+            let holds = cell.holding_cases(now).count() + cell.lost_withdrawals().count();
+            [cell.open_cases(), holds as u64, cell.barred_accounts(now)]
+        };
         self.replicas.iter().map(|replica| (replica.id, replica.read(count))).collect()
     }
 
@@ -673,6 +715,17 @@ impl Exchange {
     /// In each local cell, the corrections so far and the debts that hold gains.
     pub fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::correction_counts))).collect()
+    }
+
+    /// Whether an upgrade has left staff without four eyes. Only a node with a replica of the home cell can tell.
+    pub fn has_unwatched_staff(&self) -> bool {
+        self.replicas.get(HOME).is_some_and(|replica| replica.read(Cell::has_unwatched_staff))
+    }
+
+    /// The oldest notice of each account in the cells that this node leads.
+    pub fn waiting_notices(&self) -> Vec<(AccountId, Stamp, Notice)> {
+        let led = self.replicas.iter().filter(|replica| replica.group.is_leader());
+        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.waiting_notices()))).collect()
     }
 
     /// The identities that wait for a decision in each local cell.

@@ -101,6 +101,7 @@ impl Kernel {
     async fn record_founding(&self, record: &Record) -> Result<(), String> {
         let hash = blake3::Hash::from_hex(&record.operator_token_hash)
             .map_err(|error| format!("the operator's token hash in the founding record is not one: {error}"))?;
+        self.exchange.voting.found().await.map_err(|error| error.to_string())?;
         let token = self.exchange.create_token(Principal::Operator, *hash.as_bytes());
         token.await.map_err(|error| error.to_string())?;
         let member = |zone: &String| meta::Member { incarnation: 0, zone: zone.clone(), weight: 100 };

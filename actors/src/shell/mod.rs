@@ -7,11 +7,13 @@
 //! | [`kernel`], [`payments`] | A node without its front ends, and its payment driver, as the server and the simulator run them |
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
 //! | [`attach`], [`recovery`] | Set up the components' state for each local replica, and a restored cluster's |
+//! | [`voting`] | Elects the cluster's settings |
 //! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
 //! | [`replica`] | Reads from and proposes to one local cell |
-//! | [`failure`], [`limits`], [`trace`], [`work`], [`bet_delay`] | The shared error type, settings, spans and measurements |
+//! | [`failure`], [`limits`], [`trace`], [`work`], [`bet_delay`] | The shared error type, a node's settings, spans and measurements |
+//! | [`settings`] | The cluster's settings, and the rules of their election |
 //!
 //! Nothing here is durable. All durable state is in the cells' logs, so actors that overlap during a leader change
 //! are harmless.
@@ -32,17 +34,19 @@ mod query;
 pub mod recovery;
 mod replica;
 mod router;
+pub mod settings;
 mod sportsbook;
 mod status;
 pub mod trace;
+mod voting;
 pub mod work;
 
 pub use auth::rights::{is_harmless, permitted, scope_for};
 pub use exchange::Exchange;
 pub use feed::subscription::{FeedEvent, MarketFeed};
 pub use journal::LogAccess;
-pub use limits::Limits;
-pub use replica::hold::Hold;
+pub use limits::{Limits, Rules};
+pub use replica::{hold::Hold, settings::Applied};
 pub use status::gauges::{CellGauge, LatencyView, Load};
 
 pub use crate::api::guards::ACCOUNT_READERS;

@@ -2,6 +2,7 @@
 
 pub mod hold;
 pub mod metrics;
+pub mod settings;
 mod sportsbook;
 
 use std::{

@@ -43,7 +43,10 @@ use self::commands::{
 };
 use crate::{
     server::logging,
-    sys::world::{SystemEntropy, on_runtime},
+    sys::{
+        cleartext,
+        world::{SystemEntropy, on_runtime},
+    },
 };
 
 /// Stakehold: a betting exchange that runs as a cluster of equal nodes. Any minority of them can fail at any time
@@ -62,6 +65,9 @@ A cluster of three nodes on one machine:
 Exit codes: 0 success, 1 failure, 2 usage error."
 )]
 pub struct Cli {
+    /// Send credentials and data to other machines without TLS, as does STAKEHOLD_ALLOW_PLAIN=true.
+    #[arg(long, global = true, display_order = 900)]
+    allow_plain: bool,
     #[command(subcommand)]
     command: Command,
 }
@@ -156,6 +162,9 @@ pub fn run() -> ExitCode {
 fn parse_in_currency() -> Result<Cli, ExitCode> {
     let (cli, has_amount) = ctl::parse::provisionally(parse);
     let cli = cli?;
+    if cli.allow_plain {
+        cleartext::allow();
+    }
     if let Command::Ctl(line) = &cli.command {
         on_runtime(ctl::learn_decimals(line, has_amount))?;
     }

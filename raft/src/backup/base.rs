@@ -13,7 +13,8 @@ use super::{
     BackupError, Catalog,
     log::Shipped,
     objects::{
-        BASES, Base, CellSnapshot, GroupSnapshot, LOG, SNAPSHOTS, VOLUMES, base_name, log_name, piece_name, volume_name,
+        BASES, Base, CellSnapshot, GroupSnapshot, LOG, SNAPSHOTS, Start, VOLUMES, base_name, log_name, piece_name,
+        start_copy_name, volume_name,
     },
     protocol::{Export, Request, Response},
     shipper::{Context, Outage},
@@ -80,6 +81,7 @@ impl<'a> BaseTask<'a> {
             let from = after.stamp.max(after.complete_at());
             let base = Base { chain: after.chain, first_log: before.number + 1, last_log: after.number, from, groups };
             let name = base_name(number);
+            context.persist(|| copy_start(context, number, &base)).await?;
             context.persist(|| context.objects.create(&name, &base)).await?;
             tracing::info!(base = number, "a base is complete");
             context.base.send_replace((number, base.chain));
@@ -102,6 +104,9 @@ impl<'a> BaseTask<'a> {
             found.extend(objects.list(folder).await?);
         }
         objects.require_start().await?;
+        if !found.contains(&start_copy_name(number)) {
+            copy_start(self.context, number, base).await?;
+        }
         let cells = base.groups.values().flat_map(|group| group.cells.iter().map(|cell| (group.attempt, cell)));
         let pieces = cells.flat_map(|(attempt, (cell, snapshot))| {
             (0..snapshot.pieces).map(move |piece| piece_name(number, attempt, *cell, piece))
@@ -218,4 +223,10 @@ impl<'a> BaseTask<'a> {
         self.volumes.insert(*hash);
         Ok(())
     }
+}
+
+/// A restore can then do without `start`.
+async fn copy_start(context: &Context, number: u64, base: &Base) -> Result<(), BackupError> {
+    let start = Start { cluster: context.cluster, base: number, log: base.first_log };
+    context.objects.replace(&start_copy_name(number), &start).await
 }

@@ -11,7 +11,7 @@ use super::{
     BackupError, Store,
     envelope::damaged,
     objects::{
-        BASES, Base, HEAD, Head, LOG, LogObject, Objects, Start, base_name, log_name, number_in, piece_name,
+        BASES, Base, HEAD, Head, LOG, LogObject, Objects, START, Start, base_name, log_name, number_in, piece_name,
         volume_name,
     },
 };
@@ -67,7 +67,7 @@ impl Catalog {
         Self::read(store, sealer, None).await
     }
 
-    /// As [`open_sealed`](Self::open_sealed), for a restore: it passes over every lost object but `start`.
+    /// As [`open_sealed`](Self::open_sealed), for a restore: it passes over every lost object that it can do without.
     pub async fn salvage(store: Arc<dyn Store>, sealer: Sealer) -> Result<Self, BackupError> {
         Self::read(store, sealer, Some(Vec::new())).await
     }
@@ -75,9 +75,16 @@ impl Catalog {
     async fn read(
         store: Arc<dyn Store>,
         sealer: Sealer,
-        losses: Option<Vec<BackupError>>,
+        mut losses: Option<Vec<BackupError>>,
     ) -> Result<Self, BackupError> {
-        let (objects, start) = Objects::open(store, sealer).await?;
+        let (objects, start) = match (Objects::open(store.clone(), sealer.clone()).await, &mut losses) {
+            (Err(error), Some(losses)) if error.is_loss() || matches!(error, BackupError::Empty) => {
+                let Some(copy) = Objects::open_copy(store, sealer).await? else { return Err(error) };
+                losses.push(if error.is_loss() { error } else { BackupError::Missing { object: START.into() } });
+                copy
+            }
+            (opened, _) => opened?,
+        };
         let (bases, base_keys, periods) = Default::default();
         let mut catalog = Self { objects, start, bases, base_keys, last_log: None, periods, losses, lost_end: None };
         let head = match catalog.tolerate(catalog.objects.get::<Head>(HEAD).await)? {

@@ -56,6 +56,7 @@ pub(super) struct LogTask<'a> {
     /// The groups whose next entries come from a follower.
     followers: BTreeMap<CellId, NodeId>,
     has_gap: bool,
+    behind_since: Option<Instant>,
     /// Whether the next round is to start at once.
     has_more: bool,
 }
@@ -63,7 +64,7 @@ pub(super) struct LogTask<'a> {
 impl<'a> LogTask<'a> {
     pub fn new(context: &'a Context, shipped: watch::Sender<Shipped>) -> Self {
         let (confirmed_at, followers) = Default::default();
-        Self { context, shipped, confirmed_at, followers, has_gap: false, has_more: false }
+        Self { context, shipped, confirmed_at, followers, has_gap: false, behind_since: None, has_more: false }
     }
 
     pub async fn run(mut self) -> Result<!, BackupError> {
@@ -79,6 +80,7 @@ impl<'a> LogTask<'a> {
                 self.pull(&mut next, began).await
             };
             match failure {
+                Some(error @ BackupError::WentBackwards { .. }) => return Err(error),
                 Some(error) => outage.continues(&error),
                 None => outage.ends(),
             }
@@ -114,6 +116,17 @@ impl<'a> LogTask<'a> {
         if !covers(&groups) {
             return Err(failure.unwrap_or_else(|| BackupError::Source("a group has no leader".into())));
         }
+        // A leader that is new, or deposed without knowing it, can be behind for a moment.
+        let is_behind = |(group, now): (&CellId, &GroupState)| {
+            let (from, to) = (next.groups.get(group)?.last.index, now.last.index);
+            (to < from).then_some(BackupError::WentBackwards { group: *group, from, to })
+        };
+        if let Some(error) = groups.iter().find_map(is_behind) {
+            let has_lasted =
+                self.behind_since.get_or_insert_with(Instant::now).elapsed() >= self.context.config.timeout;
+            return Err(if has_lasted { error } else { BackupError::Source(error.to_string()) });
+        }
+        self.behind_since = None;
         (self.has_gap, self.confirmed_at) = Default::default();
         *next = Shipped { number: next.number, chain: next.number, groups, ..Shipped::default() };
         Ok(())

@@ -6,6 +6,7 @@
 //! log/<number>                        LogObject: one round of entries from all groups. Create-only.
 //! bases/<number>                      Base: the list of one snapshot of all cells. Create-only.
 //! snapshots/<base>/<attempt>-<cell>-<piece>    a part of a cell's snapshot
+//! snapshots/<base>/start              Start: a copy, as if this base were the oldest
 //! volumes/<hash>                      a closed volume, shared by all bases
 //! ```
 //!
@@ -54,6 +55,10 @@ pub fn base_name(number: u64) -> String {
 
 pub fn piece_name(base: u64, attempt: u64, cell: CellId, piece: u32) -> String {
     format!("{SNAPSHOTS}/{base:06}/{attempt:016x}-{cell}-{piece}")
+}
+
+pub fn start_copy_name(base: u64) -> String {
+    format!("{SNAPSHOTS}/{base:06}/{START}")
 }
 
 pub fn volume_name(hash: &VolumeHash) -> String {
@@ -190,9 +195,25 @@ impl Objects {
 
     /// Reads `start`, which determines the backup's id.
     pub async fn open(store: Arc<dyn Store>, sealer: Sealer) -> Result<(Self, Start), BackupError> {
-        let bytes = store.get(START).await.map_err(failed(START))?.ok_or(BackupError::Empty)?;
-        let Opened { backup, key, body } = envelope::open(&sealer, START, &bytes)?;
-        let start: Start = decode(START, &body)?;
+        Self::open_at(store, sealer, START).await
+    }
+
+    /// As [`open`](Self::open), with the oldest copy of `start` that can be read.
+    pub async fn open_copy(store: Arc<dyn Store>, sealer: Sealer) -> Result<Option<(Self, Start)>, BackupError> {
+        let names = store.list(SNAPSHOTS).await.map_err(failed(SNAPSHOTS))?;
+        for base in BTreeSet::from_iter(names.iter().filter_map(|name| number_in(name))) {
+            match Self::open_at(store.clone(), sealer.clone(), &start_copy_name(base)).await {
+                Err(error) if error.is_loss() || matches!(error, BackupError::Empty) => {}
+                opened => return opened.map(Some),
+            }
+        }
+        Ok(None)
+    }
+
+    async fn open_at(store: Arc<dyn Store>, sealer: Sealer, name: &str) -> Result<(Self, Start), BackupError> {
+        let bytes = store.get(name).await.map_err(failed(name))?.ok_or(BackupError::Empty)?;
+        let Opened { backup, key, body } = envelope::open(&sealer, name, &bytes)?;
+        let start: Start = decode(name, &body)?;
         let objects = Self::new(store, Envelope { backup, cluster: start.cluster.identity, sealer });
         objects.keys_read().insert(key);
         Ok((objects, start))

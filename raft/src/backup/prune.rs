@@ -6,7 +6,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::{
     BackupError, Catalog,
-    objects::{BASES, Base, LOG, Objects, SNAPSHOTS, START, Start, number_in, volume_name},
+    objects::{BASES, Base, GroupSnapshot, LOG, Objects, SNAPSHOTS, START, Start, number_in, volume_name},
 };
 use crate::machine::Stamp;
 
@@ -25,9 +25,18 @@ pub struct Pruned {
 /// is interrupted, the backup stays valid, and the next call deletes the rest.
 ///
 /// # Errors
-/// If the store fails, or the backup has no base.
+/// If the store fails, or the backup has no base, or has one that is behind an earlier one.
 pub async fn prune(catalog: &Catalog, keep_from: Stamp, is_dry_run: bool) -> Result<Pruned, BackupError> {
     let (objects, bases) = (&catalog.objects, &catalog.bases);
+    for (earlier, later) in bases.values().zip(bases.values().skip(1)) {
+        for (group, GroupSnapshot { index: to, .. }) in &later.groups {
+            // Within a chain, a base can come from a replica that lags.
+            let before = earlier.groups.get(group).filter(|before| *to < before.index && earlier.chain != later.chain);
+            if let Some(before) = before {
+                return Err(BackupError::WentBackwards { group: *group, from: before.index, to: *to });
+            }
+        }
+    }
     let oldest = bases.iter().rfind(|(_, base)| base.from <= keep_from).or(bases.first_key_value());
     let (&first, base) = oldest.ok_or(BackupError::NoBase)?;
     let kept: BTreeSet<_> = bases.range(first..).flat_map(|(_, base)| base.volumes()).collect();

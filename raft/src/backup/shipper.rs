@@ -114,7 +114,7 @@ impl Shipper {
     /// Runs until it is dropped. It outlasts failures of the nodes and of the store.
     ///
     /// # Errors
-    /// If another process writes to the same backup.
+    /// If another process writes to the same backup, or the cluster's log goes backwards.
     pub async fn run(self) -> Result<!, BackupError> {
         let Self { context, catalog } = self;
         let (shipped, follow) = watch::channel(Shipped::resume(&catalog));

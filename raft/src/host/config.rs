@@ -54,6 +54,8 @@ pub struct HostConfig {
     /// Interval between scrubs of the log, snapshots and archive. Corruption can go undetected for about this long. In
     /// the log or a snapshot, it costs the replica its data if the node stops in that time.
     pub scrub_every: Duration,
+    /// Interval at which all groups take a snapshot and purge their logs, however few entries they have.
+    pub renew_log_every: Option<Duration>,
     /// Heartbeat interval, and the timeout for a heartbeat's reply. A leader whose round trip to a quorum takes longer
     /// refuses all writes.
     pub heartbeat: Duration,
@@ -121,6 +123,7 @@ impl HostConfig {
             segment_bytes: 16 << 20,
             reserve_bytes: 16 << 20,
             scrub_every: Duration::from_secs(3_600),
+            renew_log_every: None,
             heartbeat: Duration::from_millis(100),
             election: (Duration::from_millis(250), Duration::from_millis(500)),
             snapshot_every: 50_000,

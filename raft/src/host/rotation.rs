@@ -106,3 +106,14 @@ pub(super) async fn rotate_volumes<M: Machine>(host: Weak<Host<M>>) {
         }
     }
 }
+
+/// Retires the whole log at intervals, so that even a quiet group takes a snapshot and drops what its state has erased.
+pub(super) async fn renew_log<M: Machine>(host: Weak<Host<M>>, every: Duration) {
+    // Sooner after a start, or a node that restarts often would never get there.
+    let mut pause = every / 12;
+    loop {
+        timer::sleep(pause).await;
+        let Some(host) = host.upgrade() else { return };
+        pause = if host.wal.retire_all() { every } else { INTERVAL };
+    }
+}

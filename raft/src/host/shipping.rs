@@ -55,10 +55,11 @@ impl Exports {
 
 impl<M: Machine> Host<M> {
     /// Answers a call of a [`Source`](crate::backup::Source). The response exposes the cells' whole state.
+    /// `founding` tells this cluster from an earlier one with the same identity, or is 0.
     ///
     /// # Errors
     /// If the bytes are not a request that this version knows.
-    pub async fn serve_backup(&self, request: &[u8]) -> Result<Bytes, String> {
+    pub async fn serve_backup(&self, request: &[u8], founding: u64) -> Result<Bytes, String> {
         let response = match plain::read(request)? {
             Request::Ends => Some(self.ends()),
             Request::Log(wanted) => Some(self.ship_logs(wanted).await),
@@ -66,7 +67,8 @@ impl<M: Machine> Host<M> {
             Request::NextPiece { export } => self.exports.next_piece(export).await.map(Response::Piece),
             Request::Volume { cell, number } => self.volume(cell, number).await.map(Response::Volume),
         };
-        let (identity, cells) = (self.config.identity, self.config.cells);
+        let (mut identity, cells) = (self.config.identity, self.config.cells);
+        identity.iter_mut().rev().zip(founding.to_le_bytes()).for_each(|(byte, other)| *byte ^= other);
         let facts = ClusterFacts { identity, cells, congested_at: self.config.congested_at as u64 };
         Ok(plain::write(&(facts, response.unwrap_or(Response::Unavailable)), Vec::new()).into())
     }

@@ -132,6 +132,9 @@ impl<M: Machine> Host<M> {
         host.spawn(cpu_lag::watch(Arc::downgrade(&host)));
         lead::spawn(&host, start_modes);
         host.spawn(scrub::scrub(Arc::downgrade(&host)));
+        if let Some(every) = host.config.renew_log_every {
+            host.spawn(rotation::renew_log(Arc::downgrade(&host), every));
+        }
         if is_encrypted {
             host.spawn(rotation::rotate_log_and_snapshots(Arc::downgrade(&host)));
             host.spawn(rotation::rotate_volumes(Arc::downgrade(&host)));

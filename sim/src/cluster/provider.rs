@@ -72,7 +72,7 @@ impl SimProvider {
     }
 
     pub fn driver(self: &Arc<Self>, exchange: Arc<Exchange>) -> Arc<Driver> {
-        Driver::new(exchange, vec![self.clone()], terms().currency)
+        Driver::new(exchange, vec![self.clone()])
     }
 
     /// Ends each pending payment with this chance in a hundred, and returns their references.

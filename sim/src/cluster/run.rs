@@ -79,6 +79,7 @@ use crate::{
     rng,
     trace::{Event, Trace},
 };
+use stakehold_actors::shell::Rules;
 
 /// Of the operator's token.
 const TOKEN_HASH: [u8; 32] = [0x5a; 32];
@@ -431,13 +432,13 @@ impl Run {
         if node.life.is_some() {
             return;
         }
-        let limits = Limits {
-            calls_per_cell: self.setup.tuning.calls_per_cell,
+        let fallback = Rules {
             final_after_ms: Some(FINAL_AFTER_MS),
             journal_keep_ms: self.setup.tuning.journal.and_then(|journal| journal.keep_ms),
             payments: self.setup.payments.then(provider::terms),
-            ..Limits::default()
+            ..Rules::default()
         };
+        let limits = Limits { calls_per_cell: self.setup.tuning.calls_per_cell, fallback, ..Limits::default() };
         let usual = usual(&self.setup);
         node.set_disk(self.now, Faults { capacity: node.capacity, ..usual.clone() }, &usual);
         (node.disk_fails, node.heard, node.slow_read_us) = (false, false, 0);

@@ -13,7 +13,7 @@ use crate::domain::{
         payments::Flow,
         wallet::{MAX_BALANCE, MAX_NAME},
     },
-    oversight::admin::Direction,
+    oversight::{admin::Direction, notices::Notice},
     reads::views::WalletReceipt,
     records::{PaymentKind, Record},
     retries::{
@@ -98,7 +98,7 @@ impl Cell {
         self.wallet_call(stamp, account, reference, &Call::Withdraw(amount), amount, |cell| {
             check_amount(amount)?;
             cell.admin.check_payment(stamp, account, Direction::Withdrawal)?;
-            cell.check_holds(stamp, account, amount)?;
+            cell.check_holds(stamp, account, amount, false)?;
             cell.wallets
                 .change(account, |wallet| {
                     wallet.take(amount)?;
@@ -109,6 +109,7 @@ impl Cell {
             cell.head.books.measured.external += i128::from(amount.0);
             ctx.post(Account::Wallet(account), Account::External, amount);
             cell.limit_unplayed(account);
+            cell.notify(stamp, account, Notice::Withdrawal(amount));
             let (kind, reference) = (PaymentKind::Withdrawal, reference.clone());
             cell.record(stamp, &Record::Payment { account, kind, amount, reference });
             Ok(())

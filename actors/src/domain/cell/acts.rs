@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Cell, apply_context::ApplyContext};
+use super::{Cell, apply_context::ApplyContext, approvals::Scrutiny};
 use crate::domain::{
     command::{Command, Verdict},
     format,
     matches::MatchAction,
     money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
-    oversight::admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
+    oversight::admin::{
+        Act, ActKey, ActOutcome, Actor, AdminCommand, Allowance, Attributed, Deed, Direction, HOME, Role,
+    },
     records::Record,
     retries::{content::ANY_CONTENT, references::Known},
     types::{AccountId, Minor, Reference, Refusal},
@@ -19,20 +21,43 @@ use crate::domain::{
 impl Cell {
     pub(super) fn attributed(&mut self, ctx: &mut ApplyContext<'_>, given: Attributed) -> Result<Verdict, Refusal> {
         let deed = Deed::in_format(&given.command, self.format);
-        let mut deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
+        let deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
         if let Command::Admin(command) = &given.command {
             match **command {
                 _ if self.format < command.format() => return Err(Refusal::WrongState),
                 AdminCommand::FeedHeartbeat { timeout_ms, .. } => {
                     return self.feed_heartbeat(ctx.stamp, given.actor, timeout_ms);
                 }
+                AdminCommand::Claim(_) | AdminCommand::Allow(..) => {
+                    return self.perform(ctx, given.actor, given.command);
+                }
                 _ => {}
             }
         }
+        let scrutiny = self.scrutiny_of(ctx.stamp, given.actor, &given.command);
+        let claim = scrutiny.and_then(|scrutiny| self.claim_for(given.actor, scrutiny, &given.command));
+        let allowance = claim.and_then(|claim| self.admin.tallies.allowance(claim.staff, claim.act));
         // A retry gets the stored verdict, and is no further act.
-        if deed.key().is_some_and(|key| self.lookup_call(key, ANY_CONTENT) != Known::New) {
-            return self.dispatch(given.command, ctx);
+        let is_new = deed.key().is_none_or(|key| self.lookup_call(key, ANY_CONTENT) == Known::New);
+        let verdict = match is_new {
+            true => self.run_or_propose(ctx, given, deed, scrutiny, allowance.unwrap_or_default()),
+            false => self.dispatch(given.command, ctx),
+        };
+        if let Some(claim) = claim.filter(|_| allowance.is_some()) {
+            let has_run = is_new && !matches!(verdict, Err(_) | Ok(Verdict::Forbidden | Verdict::ApprovalRequired(_)));
+            self.report_claim(ctx, claim, has_run);
         }
+        verdict
+    }
+
+    fn run_or_propose(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        given: Attributed,
+        mut deed: Deed,
+        scrutiny: Option<Scrutiny>,
+        allowance: Allowance,
+    ) -> Result<Verdict, Refusal> {
         if self.has_lost_admin_role(&given) || self.relaxes_for_customer(&given) || approves_with_key(&given) {
             return Ok(Verdict::Forbidden);
         }
@@ -44,8 +69,8 @@ impl Cell {
         if let Some(pending) = self.admin.approvals.pending().find(|pending| is_retry(&pending.command, &given)) {
             return Ok(Verdict::ApprovalRequired(pending.id));
         }
-        let scrutiny = self.scrutiny_of(ctx.stamp, given.actor, &given.command);
-        if let Some(role) = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny)) {
+        if let Some(role) = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny, allowance))
+        {
             // Its deed does not show the new names, so an approver could not check it.
             if matches!(given.command, Command::UpdateMarket { .. }) {
                 return Ok(Verdict::Forbidden);
@@ -64,6 +89,7 @@ impl Cell {
             && let Some(event) = event.or_else(|| Some(self.market(deed.market?)?.definition().event))
         {
             self.note_feeder(key, event);
+            self.rearm_feed(ctx.stamp, key);
         }
         // A customer's own commands are attributed only so that the policy applies to them.
         if !matches!(given.actor, Actor::Account(_)) {
@@ -97,10 +123,15 @@ impl Cell {
             return Err(Refusal::OwnProposal);
         }
         let withdrawal = new_payment(&command).filter(|call| call.flow == Flow::Withdrawal).map(|call| call.id);
-        let payment = payment_of(&command).filter(|_| self.admin.policy.four_eyes);
+        let payment = payment_of(&command).filter(|_| self.admin.binds(actor));
         let is_unpaid = matches!((actor, &command), (Actor::Account(_), Command::Withdraw { .. }));
         let verdict = match command {
             Command::Admin(command) => self.administer(ctx, *command).map(|()| Verdict::Done)?,
+            Command::Withdraw { account, amount, reference }
+                if !matches!(actor, Actor::Account(_)) && self.is_lost_withdrawal(account, amount, &reference) =>
+            {
+                self.book_lost_withdrawal(ctx, account, amount, &reference)?
+            }
             command => self.dispatch(command, ctx)?,
         };
         self.has_unpaid_withdrawals |= is_unpaid && self.format >= format::UNPAID_WITHDRAWALS;
@@ -125,7 +156,8 @@ impl Cell {
     fn approves_own_withdrawal(&self, actor: Actor, command: &Command) -> bool {
         let Command::Payment(command) = command else { return false };
         let PaymentCommand::Review { payment, approves: true, .. } = **command else { return false };
-        self.admin.policy.four_eyes
+        let is_staff = matches!(actor, Actor::Staff(_)) && self.format >= format::STAFF_SAFEGUARDS;
+        (self.admin.policy.four_eyes || is_staff)
             && self.admin.requesters.get(&payment).is_some_and(|requester| actor.stands_behind(*requester))
             && self.payments.get(payment).is_some_and(|payment| payment.status() == PaymentStatus::AwaitingApproval)
     }

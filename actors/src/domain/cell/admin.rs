@@ -4,17 +4,20 @@ use std::sync::Arc;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::Message,
+    command::{Message, Oversight},
     format,
     money::wallet::Wallet,
     oversight::{
         admin::{
-            AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Staff, StaffId, StaffView, Standing,
+            AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Safeguards, Staff, StaffId,
+            StaffView, Standing,
         },
         login::Holder,
+        notices::Notice,
     },
     types::{AccountId, Minor, Refusal},
 };
+use stakehold_raft::CellId;
 
 /// The four-eyes policy can be turned on only with this many admins.
 const ADMINS_MIN: usize = 2;
@@ -48,6 +51,9 @@ impl Cell {
                 self.require_holder(holder)?;
                 self.logins.reset(ctx.stamp, holder, user, code);
                 self.hold_withdrawals(ctx.stamp, holder);
+                if let Holder::Account(account) = holder {
+                    self.notify(ctx.stamp, account, Notice::Reset);
+                }
             }
             AdminCommand::SetStanding { account, standing } => {
                 self.require_holder(Holder::Account(account))?;
@@ -57,7 +63,24 @@ impl Cell {
                 self.require_holder(Holder::Account(account))?;
                 self.admin.restrictions(account).held_until = 0;
             }
-            AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy)?,
+            AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy, None)?,
+            AdminCommand::SetRules(policy, safeguards) => self.set_policy(ctx, policy, Some(safeguards))?,
+            AdminCommand::AddCountedKey(command, threshold) => {
+                let AdminCommand::AddServiceKey { key, .. } = *command else { return Err(Refusal::WrongState) };
+                if threshold.is_some_and(|amount| !(Minor::ZERO..=Minor::MAX_AMOUNT).contains(&amount)) {
+                    return Err(Refusal::InvalidAmount);
+                }
+                self.administer(ctx, *command)?;
+                Arc::make_mut(&mut self.admin.tallies).key_thresholds.insert(key, threshold);
+            }
+            AdminCommand::Claim(claim) => Arc::make_mut(&mut self.admin.tallies).claim(ctx.stamp, claim),
+            AdminCommand::Allow(claim, allowance) => {
+                Arc::make_mut(&mut self.admin.tallies).allow(ctx.stamp, claim.staff, claim.act, allowance);
+            }
+            AdminCommand::DismissNews { market } => self.dismiss_news(market)?,
+            AdminCommand::DismissLostWithdrawal { account, reference } => {
+                self.forget_lost_withdrawal(account, &reference).ok_or(Refusal::UnknownPayment)?;
+            }
             AdminCommand::ReviewCase { case, review } => self.review_case(ctx.stamp, case, review)?,
             AdminCommand::ReopenLog { epoch, .. } => self.reopen_log(epoch)?,
             AdminCommand::AddServiceKey { key, name, roles, hash, grant } => {
@@ -100,14 +123,20 @@ impl Cell {
         }
     }
 
-    pub(super) fn set_policy(&mut self, ctx: &mut ApplyContext<'_>, policy: Policy) -> Result<(), Refusal> {
+    pub(super) fn set_policy(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        policy: Policy,
+        safeguards: Option<Safeguards>,
+    ) -> Result<(), Refusal> {
         policy.validate().map_err(|_| Refusal::InvalidAmount)?;
         let admins = self.admin.staff.keys().filter(|staff| self.roles_of(**staff).has(Role::Admin));
         if policy.four_eyes && !self.admin.policy.four_eyes && admins.count() < ADMINS_MIN {
             return Err(Refusal::TooFewAdmins);
         }
         self.admin.policy = policy;
-        self.broadcast(ctx, &Message::Policy(policy));
+        self.admin.safeguards = safeguards.unwrap_or(self.admin.safeguards);
+        self.broadcast(ctx, &safeguards.map_or(Message::Policy(policy), |new| Oversight::Rules(policy, new).into()));
         Ok(())
     }
 
@@ -115,6 +144,21 @@ impl Cell {
         let (own, cells) = (self.head.id, self.head.cells);
         for to in cells.all().filter(|to| *to != own) {
             self.send(ctx, to, message.clone());
+        }
+    }
+
+    /// Sends the message, or applies it if it is for this cell.
+    pub(super) fn inform(&mut self, ctx: &mut ApplyContext<'_>, to: CellId, message: Oversight) {
+        if to == self.head.id { self.oversee(ctx, message) } else { self.send(ctx, to, message.into()) }
+    }
+
+    pub(super) fn oversee(&mut self, ctx: &mut ApplyContext<'_>, message: Oversight) {
+        // Its sender has this format, so every node knows it.
+        self.raise(ctx, format::STAFF_SAFEGUARDS);
+        match message {
+            Oversight::Rules(policy, safeguards) => (self.admin.policy, self.admin.safeguards) = (policy, safeguards),
+            Oversight::Counted(claim) => self.count_report(ctx.stamp, claim),
+            Oversight::Link(message) => self.follow_link(ctx, message),
         }
     }
 
@@ -148,6 +192,15 @@ impl Cell {
             AdminQuery::Corrections(ids) => AdminOutcome::Corrections(self.corrections(ids)),
             AdminQuery::Debts => AdminOutcome::Debts(self.debts()),
             AdminQuery::UnpaidWithdrawals => AdminOutcome::UnpaidWithdrawals(self.has_unpaid_withdrawals()),
+            AdminQuery::Rules => {
+                let safeguards = (self.format >= format::STAFF_SAFEGUARDS).then_some(self.admin.safeguards);
+                AdminOutcome::Rules(self.admin.policy, safeguards)
+            }
+            AdminQuery::KeyThresholds => {
+                let all = self.admin.tallies.key_thresholds.iter();
+                AdminOutcome::KeyThresholds(all.filter_map(|(key, amount)| Some((*key, (*amount)?))).collect())
+            }
+            AdminQuery::LostWithdrawals => AdminOutcome::LostWithdrawals(self.lost_withdrawals().collect()),
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

@@ -126,6 +126,7 @@ impl Message {
             | Message::Unverified { .. }
             | Message::Sportsbook(_)
             | Message::Correction(_)
+            | Message::Oversight(_)
             | Message::CancelTakenIn { .. } => 0,
         }
     }

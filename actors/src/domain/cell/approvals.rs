@@ -20,9 +20,10 @@ use crate::domain::{
     ordering::deadlines::Deadline,
     oversight::{
         admin::{
-            APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Deed,
-            Direction, Movement, Role, StaffId, UNOPPOSED_MS,
+            APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Allowance, Approval, ApprovalId, Attributed, Decision,
+            Deed, Direction, Movement, Policy, Role, StaffId, UNOPPOSED_MS,
         },
+        notices::Notice,
         person::Identity,
         protection::ProtectionChange::{Exclude, TimeOut},
     },
@@ -46,29 +47,28 @@ pub(super) enum Scrutiny {
 
 impl Cell {
     /// The role whose approval the command needs, if any.
-    pub(super) fn approver_of(&self, now: Stamp, actor: Actor, scrutiny: Scrutiny) -> Option<Role> {
+    pub(super) fn approver_of(&self, now: Stamp, actor: Actor, scrutiny: Scrutiny, given: Allowance) -> Option<Role> {
         let solo = |movement| {
-            self.supervised_staff(actor).map_or(Minor::ZERO, |staff| self.admin.solo.before(now, staff, movement))
+            let here = self.supervised_staff(actor).map(|staff| self.admin.solo.before(now, staff, movement));
+            here.unwrap_or_default() + given.elsewhere
         };
+        let Policy { payment_threshold, market_threshold, .. } = self.admin.policy;
         match scrutiny {
             Scrutiny::Always(role) => Some(role),
-            Scrutiny::Payment(account, direction, amount) => self
-                .is_large_payment(now, account, direction, amount, solo(Movement::Payment(direction)))
-                .then_some(Role::Payments),
+            Scrutiny::Payment(account, direction, amount) => {
+                let total = self.payment_total(now, account, direction, amount, solo(Movement::Payment(direction)))?;
+                (total > given.threshold.unwrap_or(payment_threshold)).then_some(Role::Payments)
+            }
             Scrutiny::Market(market, amount) => {
-                (solo(Movement::Market(market)) + amount > self.admin.policy.market_threshold).then_some(Role::Trader)
+                let total = solo(Movement::Market(market)) + amount;
+                (total > given.threshold.unwrap_or(market_threshold)).then_some(Role::Trader)
             }
         }
     }
 
     /// Counts a command that has run without approval.
     pub(super) fn count_solo(&mut self, now: Stamp, actor: Actor, scrutiny: Scrutiny) {
-        let (movement, amount) = match scrutiny {
-            Scrutiny::Always(_) => return,
-            Scrutiny::Payment(_, direction, amount) => (Movement::Payment(direction), amount),
-            Scrutiny::Market(market, amount) => (Movement::Market(market), amount),
-        };
-        if let Some(staff) = self.supervised_staff(actor) {
+        if let Some((staff, (movement, amount))) = self.supervised_staff(actor).zip(scrutiny.movement()) {
             Arc::make_mut(&mut self.admin.solo).count(now, staff, movement, amount);
         }
     }
@@ -81,7 +81,7 @@ impl Cell {
 
     /// `None` if the policy lets the command run in any case.
     pub(super) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
-        if !self.admin.policy.four_eyes {
+        if !self.admin.binds(actor) {
             return None;
         }
         if let Some((account, direction, amount)) = payment_of(command) {
@@ -204,25 +204,26 @@ impl Cell {
         }
     }
 
-    /// False for a payment that is certain to be refused, so that it takes no approver's time. `solo` is what the actor
-    /// has paid alone.
-    fn is_large_payment(
+    /// What counts against the threshold. `None` for a payment that is certain to be refused, so that it takes no
+    /// approver's time. `solo` is what the actor has paid alone.
+    fn payment_total(
         &self,
         now: Stamp,
         account: AccountId,
         direction: Direction,
         amount: Minor,
         solo: Minor,
-    ) -> bool {
-        let Some(wallet) = self.wallets.get(account) else { return false };
+    ) -> Option<Minor> {
+        let wallet = self.wallets.get(account)?;
         let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
             && match direction {
                 Direction::Deposit => self.check_deposit_limit(now, account, amount).is_ok(),
-                Direction::Withdrawal => amount <= wallet.available() && self.check_holds(now, account, amount).is_ok(),
+                Direction::Withdrawal => {
+                    amount <= wallet.available() && self.check_holds(now, account, amount, false).is_ok()
+                }
             };
         let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
-        let earlier = earlier.max(solo);
-        is_possible && earlier + amount > self.admin.policy.payment_threshold
+        is_possible.then(|| earlier.max(solo) + amount)
     }
 
     pub(super) fn propose(
@@ -257,6 +258,12 @@ impl Cell {
             // A market that is inactive or closed refuses, and takes no bets anyway.
             let _ = self.suspend(ctx, market);
         }
+        for (market, _) in self.news_of(&approval.command) {
+            let _ = self.suspend(ctx, market);
+        }
+        if let Some((account, Direction::Withdrawal, amount)) = payment_of(&approval.command) {
+            self.notify(ctx.stamp, account, Notice::Withdrawal(amount));
+        }
         if let Command::Match { call, .. } = &approval.command {
             self.suspend_all(ctx, call.event);
         }
@@ -266,10 +273,11 @@ impl Cell {
 
     /// Keeps a market from reopening or becoming final while its result, correction or non-runner waits.
     pub(super) fn require_no_proposal(&self, market: MarketId) -> Result<(), Refusal> {
-        let waits =
-            self.admin.approvals.pending().any(|approval| {
-                approval.decided_market() == Some(market) || self.would_decide(&approval.command, market)
-            });
+        let waits = self.admin.approvals.pending().any(|approval| {
+            approval.decided_market() == Some(market)
+                || self.would_decide(&approval.command, market)
+                || self.news_of(&approval.command).iter().any(|(related, _)| *related == market)
+        });
         if waits { Err(Refusal::ApprovalPending) } else { Ok(()) }
     }
 
@@ -281,14 +289,15 @@ impl Cell {
             // Only the cell of the staff has such approvals, and its roles are current.
             Actor::Staff(staff) if approval.role == Role::Admin => self.roles_of(staff).has(Role::Admin),
             Actor::Staff(_) => roles.has(approval.role),
-            Actor::Operator | Actor::Account(_) => false,
+            Actor::Operator => self.admin.safeguards.binds_staff && !self.admin.policy.four_eyes,
+            Actor::Account(_) => false,
         };
         let withdraws_own = !approves && actor.stands_behind(approval.proposer);
         let vetoes_own_case = !approves && approval.deed.staff.map(Actor::Staff) == Some(actor);
         if (!has_role || vetoes_own_case) && !withdraws_own {
             return Ok(Verdict::Forbidden);
         }
-        if approves && actor.stands_behind(approval.proposer) {
+        if approves && actor != Actor::Operator && actor.stands_behind(approval.proposer) {
             return Err(Refusal::OwnProposal);
         }
         if approval.is_pending() {

@@ -68,12 +68,23 @@ impl Cell {
         self.record(now, &Record::Case(Box::new(case)));
     }
 
-    /// Refuses a withdrawal that a case holds, or that needs winnings which still rest.
-    pub(super) fn check_holds(&self, now: Stamp, account: AccountId, amount: Minor) -> Result<(), Refusal> {
+    /// Refuses a withdrawal that is held, or that needs winnings which still rest. A provider or staff pay a payout.
+    pub(super) fn check_holds(
+        &self,
+        now: Stamp,
+        account: AccountId,
+        amount: Minor,
+        is_payout: bool,
+    ) -> Result<(), Refusal> {
         let available = self.wallets.get(account).map_or(Minor::ZERO, |wallet| wallet.available());
-        let resting = self.admin.accounts.get(&account).map_or(Minor::ZERO, |restrictions| restrictions.resting(now));
+        let waits = is_payout || self.admin.policy.rest_s > 0 || !self.admin.safeguards.rests_payouts;
+        let resting = self.admin.accounts.get(&account).filter(|_| waits).map_or(Minor::ZERO, |own| own.resting(now));
         let needs_winnings = amount <= available && amount > available - resting;
-        if needs_winnings || self.cases.holds(now, account) { Err(Refusal::WithdrawalHeld) } else { Ok(()) }
+        if needs_winnings || self.is_held(now, account) { Err(Refusal::WithdrawalHeld) } else { Ok(()) }
+    }
+
+    pub(super) fn is_held(&self, now: Stamp, account: AccountId) -> bool {
+        self.cases.holds(now, account) || self.lost_withdrawals.contains_key(&account)
     }
 
     /// After a restore, the holds of the `latest` known state apply.

@@ -14,7 +14,7 @@ use crate::domain::{
     command::Instruction,
     market::{PlaceError, Trial},
     money::ledger::Account,
-    ordering::cash_out::{CashOut, CashOutRecord, CashedOut, Quote, check_share},
+    ordering::cash_out::{ANY_VALUE, CashOut, CashOutRecord, CashedOut, Quote, check_share},
     records::Record,
     retries::references::{Key, Stored},
     types::{AccountId, MarketId, Minor, OrderView, Reference, Refusal},
@@ -36,7 +36,7 @@ impl Cell {
         self.admin.standing(account).require_active()?;
         self.require_may_bet(now, account)?;
         let reference = Reference::new("quote").expect("visible ASCII");
-        let call = CashOut { account, market, reference, share_bp, min_value: None, market_version: None };
+        let call = CashOut { account, market, reference, share_bp, min_value: Some(ANY_VALUE), market_version: None };
         self.check_cash_out_terms(&call)?;
         self.try_cash_out(now, &call).map(Trial::quote)
     }

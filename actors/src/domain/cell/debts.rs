@@ -25,7 +25,7 @@ impl Cell {
             return ctx.paid.push(new);
         }
         // The market's cell has that format, so every node knows it.
-        self.raise(format::CORRECTIONS, ctx.stamp);
+        self.raise(ctx, format::CORRECTIONS);
         let debts = &mut Arc::make_mut(&mut self.admin.corrections).debts;
         let add = |old: &mut Debt| (old.collected, old.left) = (old.collected + new.collected, old.left + left);
         debts.entry((account, market)).and_modify(add).or_insert(new);

@@ -114,6 +114,7 @@ impl Cell {
         if let Some(start) = start.filter(|start| *start > ctx.stamp) {
             self.head.deadlines.set(start, Deadline::Start(id));
         }
+        self.derive_guards(id);
         self.record_market(ctx.stamp, id);
         Ok(id)
     }
@@ -166,8 +167,8 @@ impl Cell {
         }
     }
 
-    /// Suspends a market at its scheduled start, if it is open and not yet in play. One that is not open then must not
-    /// open later as if its event had not begun.
+    /// Suspends a market at its scheduled start, if it is open and not yet in play. It must not open later as if its event
+    /// had not begun.
     pub(super) fn start(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let open = self
             .markets
@@ -178,7 +179,7 @@ impl Cell {
             let suspended = self.suspend(ctx, id);
             assert_eq!(suspended, Ok(Verdict::Done), "an open market can be suspended");
         }
-        self.set_missed_start(id, !open);
+        self.set_missed_start(id, !open || self.format >= format::KNOWN_OUTCOMES);
     }
 
     pub(super) fn set_missed_start(&mut self, id: MarketId, has_missed_start: bool) {
@@ -198,6 +199,8 @@ impl Cell {
         self.operator_call(reference, content(&Call::Remove(market, runner, factor)), |cell| {
             let format = cell.format;
             cell.transition(ctx, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
+            cell.review_news(market);
+            cell.spread_news(ctx, cell.news_of_removal(market, runner));
             Ok(Stored::Done)
         })
     }

@@ -9,9 +9,11 @@ use crate::domain::{
     oversight::{
         admin::{ActOutcome, Deed, HOLD_MS, Standing},
         login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+        notices::Notice,
+        person::{KeyRecovery, SUSPENDED},
     },
     records::{LoginKind, Record},
-    types::Refusal,
+    types::{AccountId, Refusal},
 };
 
 impl Cell {
@@ -48,7 +50,8 @@ impl Cell {
             action,
             LoginAction::Redeem { .. } | LoginAction::Finish { factor: Some(FactorUse::RecoveryCode(_)), .. }
         );
-        let record = self.login_record(holder, action);
+        let (record, notice) = (self.login_record(holder, action), Notice::of(action));
+        let is_login = matches!(action, LoginAction::Finish { .. });
         let outcome = if self.format >= format::CUSTOMER_ALLOWANCES {
             self.logins.apply_keeping_networks(now, command)
         } else {
@@ -58,10 +61,25 @@ impl Cell {
             if is_recovery {
                 self.hold_withdrawals(now, holder);
             }
+            if let Holder::Account(account) = holder {
+                notice.into_iter().for_each(|notice| self.notify(now, account, notice));
+                if is_login {
+                    self.suspend_recovered_keys(account);
+                }
+            }
             act.into_iter().for_each(|act| self.record_act(act));
             record.iter().for_each(|record| self.record(now, record));
         }
         Ok(Verdict::Login(outcome))
+    }
+
+    fn suspend_recovered_keys(&mut self, account: AccountId) {
+        let recoveries = &mut self.admin.people.care.keys;
+        if recoveries.get(&account).is_some_and(|recovery| recovery.awaits_login) {
+            let keys = self.logins.view(Holder::Account(account)).keys.into_iter().filter(|key| key.grant.is_some());
+            recoveries
+                .insert(account, KeyRecovery { awaits_login: false, suspended: keys.map(|key| key.id).collect() });
+        }
     }
 
     /// What the journal says if the action succeeds.
@@ -99,9 +117,13 @@ impl Cell {
     /// If the holder is unknown.
     pub fn login(&self, holder: Holder) -> Result<LoginView, Refusal> {
         self.require_holder(holder)?;
-        let view = self.logins.view(holder);
+        let mut view = self.logins.view(holder);
         Ok(match holder {
             Holder::Account(account) => {
+                let suspended = self.admin.people.care.keys.get(&account).map_or(&[][..], |keys| &keys.suspended);
+                let grants =
+                    view.keys.iter_mut().filter(|key| suspended.contains(&key.id)).flat_map(|key| &mut key.grant);
+                grants.for_each(|grant| grant.expires = Some(SUSPENDED));
                 LoginView { standing: self.admin.standing(account), held_until: self.admin.held_until(account), ..view }
             }
             Holder::Staff(staff) => {

@@ -1,5 +1,7 @@
 //! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](super::scores) has the results.
 
+use std::sync::Arc;
+
 use stakehold_raft::{ids::kind, machine::Stamp};
 
 use super::{Cell, apply_context::ApplyContext, lifecycle::Call};
@@ -81,13 +83,15 @@ impl Cell {
                 self.add_market(ctx, definition, &options, NonRunners::None, is_firm).expect("the fixture is valid");
             known.markets.push(Scored { market, rule: new.rule.clone(), settlement: 0 });
         }
+        let ids = Vec::from_iter(known.markets.iter().map(|scored| scored.market));
         self.matches.insert(event, known);
+        ids.into_iter().for_each(|id| self.derive_guards(id));
         Ok(Verdict::Done)
     }
 
     /// Why the market's match, or a proposal, keeps it from opening.
     pub(super) fn require_may_open(&self, now: Stamp, id: MarketId) -> Result<(), Refusal> {
-        self.require_no_proposal(id)?;
+        self.require_no_proposal(id).and(self.require_no_news(id))?;
         let Some(market) = self.market(id).filter(|market| market.status() != MarketStatus::Closed) else {
             return Ok(());
         };
@@ -105,6 +109,38 @@ impl Cell {
         let known = self.matches.get(&market.definition().event);
         let rule = known.and_then(|known| Some((&known.scored(market.id())?.rule, known.board)));
         move |runner| rule.is_some_and(|(rule, board)| rule.rules_out(board, runner))
+    }
+
+    /// Tells a market what no snapshot stores for it: its format's rules, and the runners that the score has decided.
+    pub(super) fn derive_guards(&mut self, id: MarketId) {
+        let is_guarded =
+            |market: &&Market| self.format >= format::KNOWN_OUTCOMES && market.status() != MarketStatus::Closed;
+        let Some(market) = self.market(id).filter(is_guarded) else { return };
+        let known = self.matches.get(&market.definition().event);
+        let rule = known.and_then(|known| Some((&known.scored(id)?.rule, known.board)));
+        let is_decided = |runner| rule.is_some_and(|(rule, board)| rule.decides_runner(board, runner));
+        let decided = market.definition().runners.iter().zip(0..).filter(|(runner, _)| is_decided(runner.id));
+        let decided = decided.map(|(_, number)| number).collect();
+        Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).guard(decided);
+    }
+
+    /// As [`derive_guards`](Self::derive_guards), and lets the orders on those runners lapse.
+    pub(super) fn rule_out(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
+        self.derive_guards(id);
+        if self.market(id).is_some_and(Market::has_ruled_out_orders) {
+            self.transition(ctx, id, Market::lapse_ruled_out).expect("the market exists");
+        }
+    }
+
+    /// Migrates the markets of an older format.
+    pub(super) fn guard_old_markets(&mut self, ctx: &mut ApplyContext<'_>) {
+        for id in Vec::from_iter(self.market_ids()) {
+            self.rule_out(ctx, id);
+            let has_begun = |market: &Market| market.definition().start.is_some_and(|start| start <= ctx.stamp);
+            if self.market(id).is_some_and(|market| market.status() == MarketStatus::Suspended && has_begun(market)) {
+                self.set_missed_start(id, true);
+            }
+        }
     }
 
     /// Whether this pending command, as a call on the market's event, would decide the market.

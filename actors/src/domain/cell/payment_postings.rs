@@ -26,14 +26,16 @@ impl Cell {
         let before = self.payments.get(payment.number).cloned();
         let NewPayment { id, flow, amount, .. } = payment.call;
         let mut updated = ctx.stamp;
+        // A revision names the state that it has read by this time, so no two states may share it.
+        let revised_from = if flow == Flow::Deposit { format::PAYMENT_SAFEGUARDS } else { format::PAID_ONCE };
+        if let Some(before) =
+            before.as_ref().filter(|before| before.facts.completed || flow == Flow::Withdrawal && before.facts.returned)
+            && self.format >= revised_from
+        {
+            updated = updated.max(before.updated.saturating_add(1));
+        }
         let has_left = match flow {
             Flow::Deposit => {
-                // A revision names the state that it has read by this time, so no two states may share it.
-                if let Some(before) = before.as_ref().filter(|before| before.facts.completed)
-                    && self.format >= format::PAYMENT_SAFEGUARDS
-                {
-                    updated = updated.max(before.updated.saturating_add(1));
-                }
                 let before = before.map(|before| before.facts).unwrap_or_default();
                 self.post_deposit(ctx, &before, &payment);
                 let change = payment.facts.due(amount)[2] - before.due(amount)[2];

@@ -22,6 +22,7 @@ use crate::domain::{
     oversight::{
         admin::Direction,
         cases::{DAY_MS, Rule},
+        notices::Notice,
     },
     types::{AccountId, Minor, Reference, Refusal},
 };
@@ -109,7 +110,7 @@ impl Cell {
             }
             Flow::Withdrawal => {
                 self.admin.check_payment(now, account, Direction::Withdrawal)?;
-                self.check_holds(now, account, amount)?;
+                self.check_holds(now, account, amount, true)?;
                 if available < amount {
                     return Err(Refusal::InsufficientFunds);
                 }
@@ -131,6 +132,9 @@ impl Cell {
         let withdrawn: Minor = withdrawn.map(|other| other.call.amount).sum();
         let is_unplayed = handling.approve_unplayed && amount > available - self.payments.unplayed(account);
         let awaits_approval = call.flow == Flow::Withdrawal && (withdrawn + amount > call.approve_above || is_unplayed);
+        if call.flow == Flow::Withdrawal {
+            self.notify(now, account, Notice::Withdrawal(amount));
+        }
         let payment = Payment { awaits_approval, ..self.payments.draft(now, self.head.id, call) };
         self.store_payment(ctx, if handling.by_staff { payment.for_staff() } else { payment });
         Ok(())
@@ -224,10 +228,19 @@ impl Cell {
         read: Stamp,
     ) -> Result<(), Refusal> {
         seen.validate().map_err(|_| Refusal::InvalidDefinition)?;
-        let is_newer = payment.updated == read && payment.status() == PaymentStatus::Captured && seen.facts.completed;
-        if is_newer && payment.observing(ctx.stamp, &seen).is_ok() {
+        let is_finished = match payment.status() {
+            PaymentStatus::Captured => seen.facts.completed,
+            PaymentStatus::Paid | PaymentStatus::Returned => {
+                self.format >= format::PAID_ONCE && (seen.facts.completed || seen.facts.returned)
+            }
+            _ => false,
+        };
+        if payment.updated == read && is_finished && payment.observing(ctx.stamp, &seen).is_ok() {
             let mut facts = Facts { refunded: seen.facts.refunded, ..payment.facts.clone() };
             facts.disputes.extend(seen.facts.disputes);
+            if payment.call.flow == Flow::Withdrawal {
+                (facts.completed, facts.returned) = (facts.completed || seen.facts.completed, seen.facts.returned);
+            }
             if facts != payment.facts {
                 self.payments.marks.insert(payment.number, Mark::Revised);
                 self.store_payment(ctx, Payment { facts, ..payment.clone() });
@@ -262,7 +275,7 @@ impl Cell {
                 self.admin.check_payment(now, account, Direction::Deposit)?;
                 self.protections.require_not_barred(now, account)
             }
-            Flow::Withdrawal if self.cases.holds(now, account) => Err(Refusal::WithdrawalHeld),
+            Flow::Withdrawal if self.is_held(now, account) => Err(Refusal::WithdrawalHeld),
             Flow::Withdrawal => self.admin.check_payment(now, account, Direction::Withdrawal),
         }
     }

@@ -11,6 +11,7 @@ use crate::domain::{
     oversight::{
         admin::Standing,
         login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, NameKey, PasswordHash},
+        notices::Notice,
         person::{Gate, Gates, Identity, NAMESAKES_MAX, Person, PersonAction, RECOVERY_MS, Recovery, Registration},
         protection::{LimitKey, LimitKind, ProtectionChange},
     },
@@ -26,7 +27,7 @@ impl Cell {
         asker: &Asker,
         action: PersonAction,
     ) -> Result<Verdict, Refusal> {
-        let (Holder::Account(account), format::PEOPLE..) = (holder, self.format) else {
+        let (Holder::Account(account), true) = (holder, self.format >= action.format()) else {
             return Err(Refusal::WrongState);
         };
         let now = ctx.stamp;
@@ -36,7 +37,9 @@ impl Cell {
                 let gates = if namesakes.is_empty() { gates } else { Gates::from_iter(Gates::ALL) };
                 self.register(ctx, account, *registration, Person { gates, namesakes, attempt, ..Person::default() })?
             }
-            PersonAction::AskForCheck if !self.logins.accepts(now, holder, asker) => return Ok(Verdict::Forbidden),
+            PersonAction::AskForCheck | PersonAction::ConfirmKey(_) if !self.logins.accepts(now, holder, asker) => {
+                return Ok(Verdict::Forbidden);
+            }
             PersonAction::AskForCheck => {
                 self.require_holder(holder).and(self.admin.standing(account).require_active())?;
                 if self.admin.people.identity(account) == Identity::Unverified {
@@ -48,6 +51,24 @@ impl Cell {
                 person.recovery = Some(Recovery { code, password, expires: now.saturating_add(RECOVERY_MS) });
             }),
             PersonAction::Recover { code, password } => self.recover_password(now, account, code, password),
+            PersonAction::Link(marks) => {
+                self.link(ctx, account, marks);
+                Some(())
+            }
+            PersonAction::ConfirmKey(id) => {
+                self.admin
+                    .people
+                    .care
+                    .keys
+                    .get_mut(&account)
+                    .into_iter()
+                    .for_each(|keys| keys.suspended.retain(|key| *key != id));
+                Some(())
+            }
+            PersonAction::Notified(at) => {
+                self.end_notice(account, at);
+                Some(())
+            }
             PersonAction::Erase { closed_before } => {
                 self.is_erasable(account, closed_before).then(|| self.erase(ctx, account))
             }
@@ -55,7 +76,7 @@ impl Cell {
         Ok(Verdict::Login(done.map_or(LoginOutcome::Denied, |()| LoginOutcome::Done)))
     }
 
-    fn enlist(&mut self, mark: NameKey, account: AccountId) -> LoginOutcome {
+    pub(super) fn enlist(&mut self, mark: NameKey, account: AccountId) -> LoginOutcome {
         let accounts = self.admin.people.namesakes.get_or_default(mark);
         if !accounts.contains(&account) && accounts.len() < NAMESAKES_MAX {
             accounts.push(account);
@@ -85,6 +106,9 @@ impl Cell {
         self.logins.apply(ctx.stamp, LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action });
         let person = Person { details: Some(details), accepted: Some((ctx.stamp, terms)), ..person };
         self.admin.people.accounts.insert(account, person);
+        if self.format >= format::CUSTOMER_SAFEGUARDS {
+            self.admin.people.care.unlinked.insert(account, ());
+        }
         limit.into_iter().try_for_each(|limit| self.protect(ctx, account, limit).map(drop)).map(Some)
     }
 
@@ -101,6 +125,10 @@ impl Cell {
             person.recovery.take_if(|given| (given.code, given.password) == (code, present) && now < given.expires)?;
             self.logins.replace_password(Holder::Account(account), new);
             self.hold_withdrawals(now, Holder::Account(account));
+            if self.format >= format::CUSTOMER_SAFEGUARDS {
+                self.admin.people.care.keys.get_or_default(account).awaits_login = true;
+            }
+            self.notify(now, account, Notice::Password);
             self.record(now, &Record::Login { account, kind: LoginKind::Credentials, new_network: false });
         }
         Some(())
@@ -121,7 +149,9 @@ impl Cell {
     ) -> Result<(), Refusal> {
         self.require_holder(Holder::Account(account))?;
         let awaits_provider = |person: &Person| {
-            (person.identity, Some(person.check)) == (Identity::Pending, check) && person.namesakes.is_empty()
+            (person.identity, Some(person.check)) == (Identity::Pending, check)
+                && person.namesakes.is_empty()
+                && !self.admin.people.is_doubted(account)
         };
         if check.is_some() && !self.admin.people.accounts.get(&account).is_some_and(awaits_provider) {
             return Err(Refusal::WrongState);
@@ -129,6 +159,16 @@ impl Cell {
         self.admin.people.set_identity(ctx.stamp, account, identity);
         let person = self.admin.people.accounts.get_or_default(account);
         person.gates = gates.unwrap_or(person.gates);
+        if check.is_none() && self.admin.people.is_doubted(account) && identity != Identity::Pending {
+            self.admin.people.care.links.get_or_default(account).is_doubted = false;
+            self.admin.people.pending.remove(&account);
+        }
+        self.publish_stop(ctx, account);
+        Ok(())
+    }
+
+    /// Tells all cells if the account may bet again, or no longer.
+    pub(super) fn publish_stop(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
         let people = &mut self.admin.people;
         let is_stopped = people.require(account, Gate::Bets).is_err();
         if is_stopped != people.require_not_stopped(account).is_err() {
@@ -139,7 +179,6 @@ impl Cell {
                 self.cancel_in_all(ctx, account);
             }
         }
-        Ok(())
     }
 
     pub(super) fn note_closure(&mut self, now: Stamp, account: AccountId, standing: Standing) {
@@ -171,10 +210,13 @@ impl Cell {
         let person = self.admin.people.accounts.get_or_default(account);
         (person.is_erased, person.recovery, person.namesakes) = (true, None, Vec::new());
         let keys = person.details.take().into_iter().flat_map(|details| [details.email.key(), details.mark]);
+        let care = &mut self.admin.people.care;
+        (_, _, _) = (care.notices.remove(&account), care.keys.remove(&account), care.unlinked.remove(&account));
         if self.protections.require_not_barred(ctx.stamp, account).is_err() {
             return;
         }
-        for key in keys.chain(user.map(|user| user.key())) {
+        let marks = care.links.remove(&account).into_iter().flat_map(|links| links.marks).map(|(key, _)| key);
+        for key in keys.chain(user.map(|user| user.key())).chain(marks) {
             match key.cell(self.head.cells) {
                 to if to == self.head.id => self.forget(key, account),
                 to => self.send(ctx, to, Message::Forget { key, account }),

@@ -6,6 +6,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{CreditKind, CreditLine, Message, Verdict},
     format,
+    money::wallet::Wallet,
     oversight::{
         person::Gate,
         protection::{ProtectionChange, ProtectionEvent, ProtectionView},
@@ -31,7 +32,12 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    fn publish_protection(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, events: Vec<ProtectionEvent>) {
+    pub(super) fn publish_protection(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        account: AccountId,
+        events: Vec<ProtectionEvent>,
+    ) {
         for event in events {
             self.record(ctx.stamp, &Record::Limit { account, event });
         }
@@ -40,6 +46,7 @@ impl Cell {
             // The bar goes ahead of the cancels, so that no order can rest behind them.
             self.broadcast(ctx, &Message::Barred { account, until });
             self.cancel_in_all(ctx, account);
+            self.announce_bar(ctx, account);
         }
     }
 
@@ -59,7 +66,7 @@ impl Cell {
         if wallet.in_markets() + amount > cap { Err(refusal) } else { Ok(()) }
     }
 
-    /// As [`Wallet::means`](crate::domain::money::wallet::Wallet::means), for the refusal of a limit.
+    /// As [`Wallet::means`], for the refusal of a limit.
     pub(super) fn limited_means(&self, now: Stamp, account: AccountId, market: MarketId) -> Option<Minor> {
         let (cap, _) = self.protections.cap(now, account)?;
         Some(self.wallets.get(account)?.means_under(market, cap))
@@ -75,7 +82,7 @@ impl Cell {
         };
         let winnings = line.amount - line.left_market;
         self.protections.count_result(now, line.account, stake, -winnings);
-        let rest_ms = u64::from(self.admin.policy.rest_s) * 1_000;
+        let rest_ms = u64::from(self.admin.payout_rest_s()) * 1_000;
         // A wrong result can also return a stake that the true one would take.
         let resting = if self.format >= format::PAYMENT_SAFEGUARDS { line.amount } else { winnings };
         if rest_ms > 0 && resting.is_positive() {
@@ -85,19 +92,24 @@ impl Cell {
         self.count_play(line.account, if winnings.is_positive() { stake } else { -winnings });
     }
 
-    /// After a restore, no account may be less protected than in the `latest` known state.
+    /// After a restore, no account may be less protected than in the `latest` known state. That includes a barred one
+    /// that the restore has lost: its number and its person stay barred.
     pub(super) fn recover_protection(&mut self, ctx: &mut ApplyContext<'_>, latest: &Cell) {
+        self.recover_links(ctx.stamp, latest);
         for account in latest.protections.accounts() {
-            if self.wallets.get(account).is_some() {
+            if self.wallets.get(account).is_some() || latest.protections.require_not_barred(ctx.stamp, account).is_err()
+            {
                 let events = self.protections.tighten_as_in(ctx.stamp, account, &latest.protections);
                 self.publish_protection(ctx, account, events);
             }
         }
     }
 
-    /// `None` for an unknown account.
+    /// `None` for an unknown account that is not barred.
     pub fn protection(&self, now: Stamp, account: AccountId) -> Option<ProtectionView> {
-        Some(self.protections.view(now, account, self.wallets.get(account)?.in_markets()))
+        let is_barred = self.protections.require_not_barred(now, account).is_err();
+        let in_markets = self.wallets.get(account).map(Wallet::in_markets).or(is_barred.then_some(Minor::ZERO))?;
+        Some(self.protections.view(now, account, in_markets))
     }
 
     /// The number of this cell's accounts with a running time-out or exclusion.

@@ -15,7 +15,7 @@ use super::{
 use crate::domain::{
     format,
     oversight::{
-        admin::{HOME, StaffId},
+        admin::{HOME, Safeguards, StaffId},
         login::Holder,
         person::Identity,
     },
@@ -49,7 +49,7 @@ impl Cell {
     /// Raises the format, lets all numbers jump, suspends the open markets, cancels all unmatched orders, and ends the
     /// sessions. `latest` is the newest known state of this cell; credentials that it has revoked are revoked here.
     pub fn recover(&mut self, stamp: Stamp, latest: Option<&Cell>, out: &mut Out<Self>) -> Recovered {
-        self.with_context(stamp, out, |cell, _| cell.raise(format::NEWEST, stamp));
+        self.with_context(stamp, out, |cell, ctx| cell.raise(ctx, format::NEWEST));
         self.has_unpaid_withdrawals |=
             latest.is_some_and(|cell| cell.has_unpaid_withdrawals().unwrap_or_else(|| cell.has_unpaid_receipts()));
         self.head.orders = latest.map_or(0, |cell| cell.head.orders).max(self.head.orders) + ORDERS_JUMP;
@@ -91,7 +91,7 @@ impl Cell {
     fn recover_admin(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
         self.expire_approvals(ctx.stamp);
         let later = latest.unwrap_or(self).admin.clone();
-        if later.policy.four_eyes || later.approvals.count() > 0 {
+        if later.policy.four_eyes || later.safeguards.binds_staff || later.approvals.count() > 0 {
             Arc::make_mut(&mut self.admin.approvals).skip_ids(&later.approvals, APPROVALS_JUMP);
         }
         for (id, staff) in Arc::make_mut(&mut self.admin.staff) {
@@ -99,8 +99,13 @@ impl Cell {
         }
         if self.head.id == HOME && later.policy.four_eyes && !self.admin.policy.four_eyes {
             // Refused if the restored state has too few admins to approve anything.
-            let _ = self.set_policy(ctx, later.policy);
+            let _ = self.set_policy(ctx, later.policy, None);
         }
+        if self.head.id == HOME && later.safeguards.binds_staff && !self.admin.safeguards.binds_staff {
+            let safeguards = Safeguards { binds_staff: true, is_inherited: false, ..self.admin.safeguards };
+            self.set_policy(ctx, self.admin.policy, Some(safeguards)).expect("the policy is in force");
+        }
+        self.admin.people.care.tighten_as_in(&later.people.care);
         for (&account, person) in later.people.accounts.iter() {
             if person.identity == Identity::Rejected && self.wallets.get(account).is_some() {
                 self.set_identity(ctx, account, (Identity::Rejected, None), None).expect("the account exists");

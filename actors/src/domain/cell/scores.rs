@@ -104,6 +104,7 @@ impl Cell {
             if is_suspended && is_news {
                 self.transition(ctx, id, Market::cancel_lapsing).expect("the market exists");
             }
+            self.rule_out(ctx, id);
         }
     }
 }

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::domain::{
     command::Verdict,
+    format,
     market::Market,
     ordering::deadlines::Deadline,
     oversight::{
@@ -83,6 +84,25 @@ impl Cell {
         if timeout_ms != 0 && !(MIN_HEARTBEAT_MS..=MAX_HEARTBEAT_MS).contains(&timeout_ms) {
             return Err(Refusal::InvalidAmount);
         }
+        self.arm_feed(now, key, timeout_ms);
+        Ok(Verdict::Heartbeat { expired_at: self.admin.heartbeats.expired.get(&key).copied() })
+    }
+
+    /// A feed that acts after its heartbeat has expired is watched again.
+    pub(super) fn rearm_feed(&mut self, now: Stamp, key: StaffId) {
+        if let Some(&timeout_ms) =
+            self.admin.feed_timeouts.get(&key).filter(|_| !self.admin.heartbeats.due.contains_key(&key))
+        {
+            self.arm_feed(now, key, timeout_ms);
+        }
+    }
+
+    /// 0 disarms it.
+    fn arm_feed(&mut self, now: Stamp, key: StaffId, timeout_ms: u64) {
+        self.admin.feed_timeouts.remove(&key);
+        if timeout_ms != 0 && self.format >= format::KNOWN_OUTCOMES {
+            self.admin.feed_timeouts.insert(key, timeout_ms);
+        }
         let heartbeats = Arc::make_mut(&mut self.admin.heartbeats);
         if let Some(due) = heartbeats.due.remove(&key) {
             self.head.deadlines.clear(due, Deadline::Feed(key));
@@ -92,7 +112,6 @@ impl Cell {
             heartbeats.due.insert(key, due);
             self.head.deadlines.set(due, Deadline::Feed(key));
         }
-        Ok(Verdict::Heartbeat { expired_at: heartbeats.expired.get(&key).copied() })
     }
 
     /// An event is in play if one of its markets is.

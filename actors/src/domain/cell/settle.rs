@@ -29,7 +29,9 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Settle(market, &result)), |cell| {
             cell.check_finishing_order(market, &result)?;
+            let news = cell.news_of_result(market, &result);
             cell.begin_payout(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
+            cell.spread_news(ctx, news);
             Ok(Stored::Done)
         })
     }
@@ -56,6 +58,7 @@ impl Cell {
         act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         self.transition(ctx, id, act)?;
+        self.review_news(id);
         self.head.deadlines.set(ctx.stamp, Deadline::Settlement(id));
         Ok(())
     }

@@ -35,6 +35,9 @@
 //!   marks, unplayed deposits                           format 12
 //! buckets of matches                                   if bit 7
 //! whether there are unpaid withdrawals                 format 13
+//! safeguards, tallies, feeds' timeouts                 format 13
+//! lost withdrawals, markets' news                      format 13
+//! buckets of links, key recoveries, notices; unlinked  format 13
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -58,7 +61,7 @@ use crate::domain::{
     market::{Changes, Market},
     money::{payments::Payments, wallet::Wallets},
     ordering::funding::Funding,
-    oversight::{admin::AdminState, ledger_log::LedgerLog, login::Logins, protection::Protections},
+    oversight::{admin::AdminState, ledger_log::LedgerLog, login::Logins, person::Care, protection::Protections},
     retries::references::References,
     sportsbook::state::Sportsbook,
     types::MarketId,
@@ -133,6 +136,8 @@ impl Cell {
         let tail = tail.chain(products.into_iter().flatten());
         let tail = tail.chain((format >= format::LOGINS).then(|| self.optional_chunks()).into_iter().flatten());
         let tail = tail.chain(self.has_unpaid_withdrawals().map(|has_any| bytes(&has_any)));
+        let tail =
+            tail.chain((format >= format::STAFF_SAFEGUARDS).then(|| self.safeguard_chunks()).into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -162,6 +167,21 @@ impl Cell {
             .chain(sportsbook.into_iter().flatten())
             .chain(payments.into_iter().flatten())
             .chain(matches.into_iter().flatten())
+    }
+
+    fn safeguard_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        let admin = &self.admin;
+        let small = (admin.safeguards, &*admin.tallies, &admin.feed_timeouts, &*self.lost_withdrawals, &*self.news);
+        iter::once_with(move || bytes(&small)).chain(admin.people.care.chunks())
+    }
+
+    fn read_safeguards(&mut self, bytes: &mut &[u8]) -> Result<(), String> {
+        let (admin, (safeguards, tallies, feed_timeouts, lost, news)) = (&mut self.admin, take(bytes, "safeguards")?);
+        (admin.safeguards, admin.tallies, admin.feed_timeouts) = (safeguards, Arc::new(tallies), feed_timeouts);
+        admin.people.care = Care::read(bytes).map_err(|e| format!("the snapshot's links are unreadable: {e}"))?;
+        (self.lost_withdrawals, self.news) = (Arc::new(lost), Arc::new(news));
+        Vec::from_iter(self.market_ids()).into_iter().for_each(|id| self.derive_guards(id));
+        Ok(())
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -287,11 +307,8 @@ impl Cell {
         let matches = if flags & HAS_MATCHES > 0 { Buckets::read(rest) } else { Ok(Buckets::default()) };
         let matches = matches.map_err(|e| format!("the snapshot's matches are unreadable: {e}"))?;
         let has_unpaid_withdrawals = format >= format::UNPAID_WITHDRAWALS && take(rest, "unpaid withdrawals")?;
-        if !rest.is_empty() {
-            return Err(format!("the snapshot has {} bytes too many", rest.len()));
-        }
         let (max_format, quiet, filing) = (self.max_format, self.quiet, self.filing);
-        Ok(Cell {
+        let mut cell = Cell {
             format,
             max_format,
             quiet,
@@ -309,6 +326,8 @@ impl Cell {
             logins,
             payments,
             has_unpaid_withdrawals,
+            lost_withdrawals: Arc::default(),
+            news: Arc::default(),
             admin,
             protections,
             cases,
@@ -321,7 +340,11 @@ impl Cell {
             markets,
             changes: Changes::default(),
             postings: Vec::new(),
-        })
+        };
+        if format >= format::STAFF_SAFEGUARDS {
+            cell.read_safeguards(rest)?;
+        }
+        if rest.is_empty() { Ok(cell) } else { Err(format!("the snapshot has {} bytes too many", rest.len())) }
     }
 }
 

@@ -56,7 +56,7 @@ impl Cell {
 
     pub(super) fn book_message(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, message: BookMessage) {
         if matches!(message, BookMessage::Ask { .. } | BookMessage::OutcomeWith(..)) {
-            self.raise(format::BOOK_SAFEGUARDS, ctx.stamp);
+            self.raise(ctx, format::BOOK_SAFEGUARDS);
         }
         match message {
             BookMessage::Reserve(reservation) => self.reserve_leg(ctx, from, reservation),

@@ -15,7 +15,9 @@ use super::{
 };
 use crate::domain::{
     format,
-    ordering::cash_out::{CANCELS_MAX, CashOut, CashedOut, FILLS_MAX, HEDGES_MAX, Hedge, Quote, WHOLE_BP},
+    ordering::cash_out::{
+        CANCELS_MAX, CashOut, CashedOut, FILLS_MAX, HEDGES_MAX, Hedge, Quote, SLIPPAGE_ONE_IN, WHOLE_BP,
+    },
     trading::{
         book::{OrderNo, accepts},
         cross::pot,
@@ -88,7 +90,8 @@ impl Market {
         if value < worst_before.min(Minor::ZERO) {
             return Err(Refusal::ExposureWouldRise);
         }
-        if call.min_value.is_some_and(|least| value < least) {
+        let bound = || self.supplement.bounds_cash_outs.then(|| self.least_fair_value(&market, account, &targets));
+        if call.min_value.or_else(bound).is_some_and(|least| value < least) {
             return Err(Refusal::ValueTooLow);
         }
         let exposure = market.exposure_of(&market.accounts[account as usize]);
@@ -96,6 +99,24 @@ impl Market {
         let orders = (self.order_count()..market.order_count()).map(|number| market.order_view(OrderNo(number)));
         let result = CashedOut { value, exposure, cancelled: owner.resting.len() as u32, orders: orders.collect() };
         Ok(Trial { market, changes, account, result, funds_needed: (exposure - owner.margin).or_zero() })
+    }
+
+    /// The value if the hedges that `hedged` has were matched at the last traded prices, less a tenth of their stakes
+    /// there.
+    fn least_fair_value(&self, hedged: &Self, account: u32, targets: &[Target]) -> Minor {
+        let (before, mut fair) =
+            (&self.accounts[account as usize].positions, hedged.accounts[account as usize].positions.clone());
+        let mut stakes = Minor::ZERO;
+        for &Target { runner, side, .. } in targets {
+            let Some(last) = self.runners[usize::from(runner)].last else { continue };
+            let (old, new) = (before.get(runner), fair.get_mut(runner));
+            let pot = i128::from(((new.win - new.lose) - (old.win - old.lose)).0).abs();
+            let stake = Minor((100 * pot / i128::from(last.price())) as i64);
+            (new.win, new.lose) = (old.win, old.lose);
+            new.fill(side, stake, Minor(pot as i64) - stake);
+            stakes += stake;
+        }
+        hedged.least_profit(&fair) - Minor(stakes.0 / SLIPPAGE_ONE_IN)
     }
 
     /// Adopts a trial of this market in its present state. `funded` must cover [`Trial::funds_needed`], and any excess
@@ -120,7 +141,8 @@ impl Market {
     fn targets(&self, account: u32, share_bp: u32) -> Vec<Target> {
         let positions = &self.accounts[account as usize].positions;
         let swing = |runner: u16| positions.get(runner).win - positions.get(runner).lose;
-        let live = self.runners.iter().zip(0..).filter(|(runner, _)| runner.is_live());
+        let live =
+            self.runners.iter().zip(0..).filter(|(runner, number)| runner.is_live() && !self.is_ruled_out(*number));
         let swings = live.map(|(_, runner)| (runner, swing(runner)));
         // If exactly one listed runner wins, the part that all swings share is certain and needs no hedge.
         let has_one_winner = self.definition.complete && self.definition.winners == 1;

@@ -69,6 +69,9 @@ impl Market {
     /// The checks from the runner to post-only.
     pub(super) fn check_limit_order(&self, order: &OrderRequest, offers: Offers) -> Result<Checked, Refusal> {
         let runner = self.live_runner(order.runner)?;
+        if self.is_ruled_out(runner) {
+            return Err(Refusal::RunnerRemoved);
+        }
         let tick = Tick::of_price(order.price).ok_or(Refusal::InvalidOdds)?;
         if !self.is_size_of_new_order(order.size, tick) {
             return Err(Refusal::InvalidSize);

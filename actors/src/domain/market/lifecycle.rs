@@ -8,7 +8,8 @@ use stakehold_raft::reached;
 use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
 use crate::domain::{
     ordering::order_details::LapseReason,
-    types::{MarketStatus, Persistence, Refusal},
+    trading::ladder::Tick,
+    types::{MarketStatus, Persistence, Refusal, Side},
 };
 
 impl Market {
@@ -97,6 +98,22 @@ impl Market {
         self.begin(out);
         self.allows_changes()?;
         self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Cancelled));
+        self.finish(out, false);
+        Ok(())
+    }
+
+    pub(crate) fn has_ruled_out_orders(&self) -> bool {
+        let has_offers = |runner: &u16, side| {
+            self.runners[usize::from(*runner)].book.against(side, Tick::any_price(side)).next().is_some()
+        };
+        self.supplement.ruled_out.iter().any(|runner| has_offers(runner, Side::Back) || has_offers(runner, Side::Lay))
+    }
+
+    pub(crate) fn lapse_ruled_out(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        let (ruled_out, reason) =
+            (self.supplement.ruled_out.clone(), WithdrawReason::Lapsed(LapseReason::RunnerRemoved));
+        self.withdraw_all(out, |order| ruled_out.contains(&order.runner).then_some(reason));
         self.finish(out, false);
         Ok(())
     }

@@ -12,7 +12,7 @@ use crate::domain::{containers::shared, ordering::delay::DelayRules, types::Runn
 pub(crate) struct Supplement {
     /// Whether the reserve also has the bound by scale. It is fixed at creation, since margins must equal the reserve.
     pub(super) scales_reserve: bool,
-    /// The scheduled start has passed while the market was not open.
+    /// The scheduled start has passed. In format 12, only if the market was not open then.
     pub(super) has_missed_start: bool,
     /// The reduction factors, in the order of the removals.
     pub(super) factors: Vec<u32>,
@@ -25,6 +25,12 @@ pub(crate) struct Supplement {
     pub(super) restatements: Arc<Restatements>,
     #[serde(with = "shared")]
     pub(super) holds: Arc<Holds>,
+    /// This and the next are [derived](Market::guard) from the cell's state.
+    #[serde(skip)]
+    pub(super) bounds_cash_outs: bool,
+    /// The runners that take no orders, ascending.
+    #[serde(skip)]
+    pub(super) ruled_out: Vec<u16>,
 }
 
 impl Market {
@@ -46,6 +52,15 @@ impl Market {
     /// Call this before [`set_non_runners`](Self::set_non_runners), which derives the reserves.
     pub(crate) fn restore_supplement(&mut self, supplement: Supplement) {
         self.supplement = supplement;
+    }
+
+    /// Turns on the rules of [`KNOWN_OUTCOMES`](crate::domain::format::KNOWN_OUTCOMES).
+    pub(crate) fn guard(&mut self, ruled_out: Vec<u16>) {
+        (self.supplement.bounds_cash_outs, self.supplement.ruled_out) = (true, ruled_out);
+    }
+
+    pub(super) fn is_ruled_out(&self, runner: u16) -> bool {
+        self.supplement.ruled_out.binary_search(&runner).is_ok()
     }
 
     /// While this is set, the market opens only in play.

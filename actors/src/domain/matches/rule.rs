@@ -177,6 +177,15 @@ impl Rule {
         }
     }
 
+    /// Whether one side of a bet on the runner can no longer lose. On a goal line, that is once the total has reached it.
+    pub(in crate::domain) fn decides_runner(&self, board: Scoreboard, runner: RunnerId) -> bool {
+        let Score { home, away } = board.live.unwrap_or_default();
+        match self.kind {
+            RuleKind::GoalLine => runner.handicap().quarters() <= 4 * (i32::from(home) + i32::from(away)),
+            _ => self.rules_out(board, runner),
+        }
+    }
+
     /// Whether over has won in full on every line.
     fn is_over(&self, score: Score) -> bool {
         self.lines.iter().all(|line| 4 * (i32::from(score.home) + i32::from(score.away)) >= line.quarters() + 2)

@@ -7,6 +7,13 @@ use super::payments::Currency;
 /// See [`Decimals::show`].
 static SHOWN: AtomicU8 = AtomicU8::new(Decimals::TWO.0);
 
+/// The currencies of ISO 4217 that have two decimals.
+const WITH_TWO: &str = "AED AFN ALL AMD ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BMD BND BOB BOV BRL BSD BTN BWP BYN BZD CAD \
+    CDF CHE CHF CHW CNY COP COU CRC CUP CVE CZK DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GEL GHS GIP GMD GTQ GYD HKD HNL HTG \
+    HUF IDR ILS INR IRR JMD KES KGS KHR KPW KYD KZT LAK LBP LKR LRD LSL MAD MDL MGA MKD MMK MNT MOP MRU MUR MVR MWK MXN MXV \
+    MYR MZN NAD NGN NIO NOK NPR NZD PAB PEN PGK PHP PKR PLN QAR RON RSD RUB SAR SBD SCR SDG SEK SGD SHP SLE SOS SRD SSP STN \
+    SVC SYP SZL THB TJS TMT TOP TRY TTD TWD TZS UAH USD USN UYU UZS VED VES WST XAD XCD XCG YER ZAR ZMW ZWG";
+
 /// The currencies of ISO 4217 that do not have two decimals.
 const EXCEPTIONS: [(u8, &str); 3] = [
     (0, "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF"),
@@ -25,10 +32,15 @@ impl Decimals {
         (places <= Self::MAX.0).then_some(Self(places))
     }
 
+    /// `None` unless ISO 4217 has the currency.
+    pub fn standard(currency: Currency) -> Option<Self> {
+        let mut all = EXCEPTIONS.into_iter().chain([(2, WITH_TWO)]);
+        all.find(|(_, codes)| codes.contains(&currency.to_string())).map(|(places, _)| Self(places))
+    }
+
     /// As ISO 4217 has them, and two for an unknown code.
     pub fn of(currency: Currency) -> Self {
-        let found = EXCEPTIONS.iter().find(|(_, codes)| codes.contains(&currency.to_string()));
-        found.map_or(Self::TWO, |(places, _)| Self(*places))
+        Self::standard(currency).unwrap_or(Self::TWO)
     }
 
     pub fn places(self) -> u8 {

@@ -10,6 +10,10 @@ use crate::domain::{
 
 /// The share that hedges the whole position.
 pub const WHOLE_BP: u32 = 10_000;
+/// The `min_value` that accepts any price.
+pub const ANY_VALUE: Minor = Minor(-Minor::MAX_AMOUNT.0);
+/// Without a `min_value`, a cash-out may be one in this many of its stake below its value at the last traded prices.
+pub const SLIPPAGE_ONE_IN: i64 = 10;
 /// Unmatched orders that one cash-out cancels. This and the next two limits bound the work of a quote or a refusal.
 pub const CANCELS_MAX: usize = 1_000;
 /// Runners that one cash-out hedges.
@@ -25,7 +29,7 @@ pub struct CashOut {
     pub reference: Reference,
     /// The part of the position to hedge, in basis points.
     pub share_bp: u32,
-    /// A lower [value](Quote::value) gives `VALUE_TOO_LOW`. `None` accepts any.
+    /// A lower [value](Quote::value) gives `VALUE_TOO_LOW`. For `None` see [`SLIPPAGE_ONE_IN`], and also [`ANY_VALUE`].
     pub min_value: Option<Minor>,
     /// Any other version at execution gives `MARKET_CHANGED`.
     pub market_version: Option<u64>,

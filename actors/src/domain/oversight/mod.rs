@@ -9,6 +9,8 @@ pub mod admin;
 pub mod cases;
 pub mod corrections;
 pub mod ledger_log;
+pub mod links;
 pub mod login;
+pub mod notices;
 pub mod person;
 pub mod protection;

@@ -15,17 +15,20 @@ use stakehold_raft::machine::Stamp;
 use stakehold_raft::plain::ReadError;
 
 use super::{
+    links::{Links, Mark},
     login::{Digest, NameKey, PasswordHash, UserName},
+    notices::Notice,
     protection::Period,
 };
 use crate::domain::{
     containers::buckets::Buckets,
+    format,
     listing::browse::push_folded,
     types::{AccountId, Minor, Refusal},
 };
 
 /// Accounts with one name and date of birth.
-pub(in crate::domain) const NAMESAKES_MAX: usize = 32;
+pub const NAMESAKES_MAX: usize = 32;
 const TITLES: [&str; 12] = ["mr", "mrs", "ms", "miss", "mx", "dr", "prof", "sir", "jr", "sr", "ii", "iii"];
 /// The life of a code that recovers a password.
 pub(crate) const RECOVERY_MS: u64 = 3_600_000;
@@ -89,13 +92,19 @@ impl Details {
     pub fn new(email: UserName, name: String, born: String, country: String) -> Self {
         let mut folded = String::new();
         push_folded(&mut folded, &name.replace(['\'', '’'], ""));
-        let words = folded.rsplit(',').flat_map(|part| part.split(|c: char| !c.is_alphanumeric()));
-        let words = Vec::from_iter(words.filter(|word| !word.is_empty() && !TITLES.contains(word)));
-        let mut ends = [words.first(), words.last()].map(|word| word.copied().unwrap_or_default());
-        ends.sort_unstable();
+        let ends = name_ends(&folded);
         // No user name has a space.
         Self { mark: NameKey::of(&format!("{} {born}", ends.join(" "))), email, name, born, country }
     }
+}
+
+/// The first and last words of a folded name, in alphabetical order.
+pub(super) fn name_ends(folded: &str) -> [&str; 2] {
+    let words = folded.rsplit(',').flat_map(|part| part.split(|c: char| !c.is_alphanumeric()));
+    let words = Vec::from_iter(words.filter(|word| !word.is_empty() && !TITLES.contains(word)));
+    let mut ends = [words.first(), words.last()].map(|word| word.copied().unwrap_or_default());
+    ends.sort_unstable();
+    ends
 }
 
 impl fmt::Debug for Details {
@@ -153,6 +162,66 @@ pub enum PersonAction {
     Recover { code: Digest, password: PasswordHash },
     /// Erases the personal data if the account was closed before this time, and has no money.
     Erase { closed_before: Stamp },
+    /// Stores the account's [marks](Details::marks), unless it has them.
+    Link(Vec<Mark>),
+    /// Lets an API key work again that a recovery has suspended.
+    ConfirmKey(u32),
+    /// Ends the notice of this time.
+    Notified(Stamp),
+}
+
+impl PersonAction {
+    /// The first format that has this action.
+    pub(crate) fn format(&self) -> u16 {
+        match self {
+            Self::Link(_) | Self::ConfirmKey(_) | Self::Notified(_) => format::CUSTOMER_SAFEGUARDS,
+            _ => format::PEOPLE,
+        }
+    }
+}
+
+/// The `expires` that a login's view shows for a suspended key. No stored key has it.
+pub const SUSPENDED: Stamp = 0;
+
+/// What becomes of an account's API keys after its password was recovered. A thief may have added them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::domain) struct KeyRecovery {
+    /// The keys work until the next full login, so that a mailbox alone cannot stop a customer's programs.
+    pub awaits_login: bool,
+    pub suspended: Vec<u32>,
+}
+
+/// The state of [`CUSTOMER_SAFEGUARDS`](format::CUSTOMER_SAFEGUARDS).
+#[derive(Clone, Debug, Default)]
+pub(in crate::domain) struct Care {
+    pub links: Buckets<AccountId, Links>,
+    pub keys: Buckets<AccountId, KeyRecovery>,
+    /// Oldest first.
+    pub notices: Buckets<AccountId, Vec<(Stamp, Notice)>>,
+    /// The accounts that have details and no marks yet.
+    pub unlinked: Buckets<AccountId, ()>,
+}
+
+impl Care {
+    /// After a restore, keys stay suspended as in a `later` state.
+    pub fn tighten_as_in(&mut self, later: &Self) {
+        for (&account, later) in later.keys.iter() {
+            let own = self.keys.get_or_default(account);
+            own.awaits_login |= later.awaits_login;
+            own.suspended.extend(&later.suspended);
+            own.suspended.sort_unstable();
+            own.suspended.dedup();
+        }
+    }
+
+    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        self.links.chunks().chain(self.keys.chunks()).chain(self.notices.chunks()).chain(self.unlinked.chunks())
+    }
+
+    pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
+        let (links, keys) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
+        Ok(Self { links, keys, notices: Buckets::read(bytes)?, unlinked: Buckets::read(bytes)? })
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -167,6 +236,8 @@ pub(in crate::domain) struct People {
     /// The accounts of all cells that a decision keeps from betting. A hedge needs no money from the wallet, so only the
     /// market's cell can refuse it.
     pub stopped: Buckets<AccountId, ()>,
+    /// A snapshot has this at its end.
+    pub care: Care,
 }
 
 impl People {
@@ -176,7 +247,22 @@ impl People {
             Identity::Rejected if gate != Gate::Withdrawals => true,
             Identity::Unverified | Identity::Pending | Identity::Rejected => person.gates.has(gate),
         });
-        if is_barred { Err(Refusal::NotVerified) } else { Ok(()) }
+        if is_barred || gate != Gate::Withdrawals && self.is_doubted(account) {
+            Err(Refusal::NotVerified)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub fn is_doubted(&self, account: AccountId) -> bool {
+        self.care.links.get(&account).is_some_and(|links| links.is_doubted)
+    }
+
+    /// Migrates the people of an older format.
+    pub fn mark_all_unlinked(&mut self) {
+        for (account, _) in self.accounts.iter().filter(|(_, person)| person.details.is_some()) {
+            self.care.unlinked.insert(*account, ());
+        }
     }
 
     pub(crate) fn require_not_stopped(&self, account: AccountId) -> Result<(), Refusal> {
@@ -220,6 +306,6 @@ impl People {
     pub fn read(bytes: &mut &[u8]) -> Result<Self, ReadError> {
         let (accounts, namesakes) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
         let (pending, closed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
-        Ok(Self { accounts, namesakes, pending, closed, stopped: Buckets::read(bytes)? })
+        Ok(Self { accounts, namesakes, pending, closed, stopped: Buckets::read(bytes)?, care: Care::default() })
     }
 }

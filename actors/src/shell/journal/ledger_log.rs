@@ -45,10 +45,12 @@ impl LogAccess<'_> {
         let voters =
             topology.groups.values().filter(|group| group.cells.contains(&cell)).flat_map(|group| &group.voters);
         let peers = voters.copied().filter(|node| *node != host.node()).collect();
+        let trims_journal = self.0.router.settings.rules().ok().map(|rules| rules.journal_keep_ms.is_some());
         Some(replica.read(|cell| LogReplica {
             log: cell.ledger_log(),
             end: cell.journal().map(|journal| journal.end()),
             has_whole_journal: cell.has_whole_journal(),
+            trims_journal,
             leads,
             peers,
         }))

@@ -1,10 +1,12 @@
 //! Attributes administrative commands to their actor, and serves an [`AdminRequest`].
 
+use futures::future::BoxFuture;
 use stakehold_raft::{CellId, Cells};
 
 use super::{
+    Leaders,
     cell::CellLeader,
-    direct::{Direct, Repeat},
+    direct::{self, Direct, Repeat},
     formats, verdicts,
 };
 use crate::{
@@ -24,14 +26,49 @@ use crate::{
 pub const COMMON_ACTOR: AccountId = AccountId(0);
 
 /// A cell of an older format has neither a policy nor a record of acts, so it takes no command from staff.
-pub async fn attribute(leader: &CellLeader, actor: Actor, reason: &str, command: Command) -> Result<Command, Failure> {
+pub async fn attribute(
+    leaders: &Leaders,
+    leader: &CellLeader,
+    actor: Actor,
+    reason: &str,
+    command: Command,
+) -> Result<Command, Failure> {
     if matches!(actor, Actor::Staff(_)) {
         formats::require(&leader.replica, ADMIN, "A change by staff").await?;
     }
     if formats::current(&leader.replica, ADMIN).await? < ADMIN {
         return Ok(command);
     }
-    Ok(Command::By(Box::new(Attributed { actor, reason: reason.into(), command })))
+    if matches!(actor, Actor::Staff(_)) && !matches!(command, Command::Admin(_)) {
+        count_elsewhere(leaders, leader, actor, &command).await?;
+    }
+    Ok(by(actor, reason, command))
+}
+
+fn by(actor: Actor, reason: &str, command: Command) -> Command {
+    Command::By(Box::new(Attributed { actor, reason: reason.into(), command }))
+}
+
+/// Has the home cell count an act towards its actor's threshold, and tells this cell what the others have counted.
+/// Boxed, because the home cell's leader attributes the claim.
+fn count_elsewhere<'a>(
+    leaders: &'a Leaders,
+    leader: &'a CellLeader,
+    actor: Actor,
+    command: &'a Command,
+) -> BoxFuture<'a, Result<(), Failure>> {
+    Box::pin(async move {
+        let claim_of = || leader.replica.read(|cell| cell.claim_of(leaders.router.now_ms(), actor, command));
+        // A new leader's replica may lack the market or the policy.
+        leader.replica.read_barrier().await?;
+        let Some(claim) = claim_of() else { return Ok(()) };
+        let request = AdminRequest::Change { actor, reason: String::new(), command: AdminCommand::Claim(claim).into() };
+        let Ok(AdminOutcome::Allowance(allowance)) = direct::request(leaders, &request).await else {
+            return Err(Failure::UNAVAILABLE);
+        };
+        let allow = by(actor, "", Command::Admin(AdminCommand::Allow(claim, allowance).into()));
+        verdicts::plain(leader.wallet_command(COMMON_ACTOR, allow).await?).map(drop)
+    })
 }
 
 impl Direct for AdminRequest {
@@ -41,6 +78,9 @@ impl Direct for AdminRequest {
         Ok(self.cell(cells).ok_or(match self {
             Self::Decide(_) => Refusal::UnknownApproval,
             Self::OpenCase { .. } | Self::Correct { .. } => Refusal::UnknownMarket,
+            Self::Change { command, .. } if matches!(**command, AdminCommand::DismissNews { .. }) => {
+                Refusal::UnknownMarket
+            }
             Self::Change { .. } | Self::Read(..) => Refusal::UnknownCase,
         })?)
     }
@@ -50,9 +90,10 @@ impl Direct for AdminRequest {
             Self::Read(..) => Repeat::Read,
             Self::Decide(_) | Self::OpenCase { .. } | Self::Correct { .. } => Repeat::Idempotent,
             Self::Change { command, .. } => match **command {
-                AdminCommand::Note(_) | AdminCommand::RevokeServiceKey { .. } | AdminCommand::FeedHeartbeat { .. } => {
-                    Repeat::Idempotent
-                }
+                AdminCommand::Note(_)
+                | AdminCommand::Claim(_)
+                | AdminCommand::RevokeServiceKey { .. }
+                | AdminCommand::FeedHeartbeat { .. } => Repeat::Idempotent,
                 _ => Repeat::Never,
             },
         }
@@ -66,7 +107,7 @@ impl Direct for AdminRequest {
         if let PeerResponse::Admin(outcome) = response { Some(outcome) } else { None }
     }
 
-    async fn execute(&self, leader: &CellLeader) -> Result<AdminOutcome, Failure> {
+    async fn execute(&self, leaders: &Leaders, leader: &CellLeader) -> Result<AdminOutcome, Failure> {
         formats::require(&leader.replica, ADMIN, "This call").await?;
         let command = match self {
             Self::Read(_, query) => {
@@ -78,11 +119,11 @@ impl Direct for AdminRequest {
             }
             Self::Change { actor, reason, command } => {
                 formats::require(&leader.replica, command.format(), "This call").await?;
-                attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
+                attribute(leaders, leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Correct { actor, reason, correction } => {
                 formats::require(&leader.replica, CORRECTIONS, "A correction").await?;
-                attribute(leader, *actor, reason, Command::Correct(correction.clone())).await?
+                attribute(leaders, leader, *actor, reason, Command::Correct(correction.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),
             Self::OpenCase { actor, finding } => Command::OpenCase { actor: *actor, finding: finding.clone() },
@@ -91,7 +132,12 @@ impl Direct for AdminRequest {
             Verdict::Decided(approval) => Ok(AdminOutcome::Decided(approval)),
             Verdict::Heartbeat { expired_at } => Ok(AdminOutcome::FeedHeartbeat(expired_at)),
             Verdict::Case(case) => Ok(AdminOutcome::Cases(vec![*case])),
-            verdict => verdicts::plain(verdict).map(|_| AdminOutcome::Done),
+            verdict => verdicts::plain(verdict).map(|_| match self {
+                Self::Change { command, .. } if let AdminCommand::Claim(claim) = **command => AdminOutcome::Allowance(
+                    leader.replica.read(|cell| cell.allowance_for(leaders.router.now_ms(), claim)),
+                ),
+                _ => AdminOutcome::Done,
+            }),
         }
     }
 }

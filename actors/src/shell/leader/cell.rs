@@ -37,13 +37,14 @@ use crate::{
     shell::{
         failure::Failure,
         limits::Limits,
-        replica::{CellReplica, EffectObserver},
+        replica::{CellReplica, EffectObserver, settings::SettingsReader},
     },
 };
 
 pub struct CellLeader {
     pub replica: Arc<CellReplica>,
     pub limits: Limits,
+    pub settings: Arc<SettingsReader>,
     pub admission: AdmissionControl,
     pub markets: Arc<ActorPool<MarketId, MarketActor>>,
     pub wallets: Arc<ActorPool<AccountId, WalletActor>>,
@@ -58,7 +59,7 @@ pub struct CellLeader {
 }
 
 impl CellLeader {
-    pub fn new(replica: Arc<CellReplica>, limits: Limits) -> Self {
+    pub fn new(replica: Arc<CellReplica>, limits: Limits, settings: Arc<SettingsReader>) -> Self {
         let orphans = Arc::new(Orphans::new(replica.clone(), limits.deadline_ms));
         let markets = ActorPool::start(replica.id, {
             let (replica, orphans) = (replica.clone(), orphans.clone());
@@ -73,6 +74,7 @@ impl CellLeader {
             replica,
             admission: AdmissionControl::new(&limits),
             limits,
+            settings,
             markets,
             wallets,
             rejected_fundings,

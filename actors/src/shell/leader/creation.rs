@@ -1,4 +1,4 @@
-//! Chooses the command that creates a market, by the cell's format and the node's defaults.
+//! Chooses the command that creates a market, by the cell's format and the cluster's defaults.
 
 use super::{cell::CellLeader, formats};
 use crate::{
@@ -8,7 +8,7 @@ use crate::{
         listing::options::{MarketOptions, NonRunners},
         types::{MarketDefinition, Reference},
     },
-    shell::failure::Failure,
+    shell::{failure::Failure, limits::Rules},
 };
 
 pub async fn command(
@@ -18,11 +18,11 @@ pub async fn command(
     reference: Reference,
 ) -> Result<Command, Failure> {
     let replica = &leader.replica;
-    let default_non_runners = leader.limits.default_non_runners;
+    let Rules { default_non_runners, default_firm_delay, .. } = leader.settings.rules()?;
     if definition.check_lines().is_ok() {
         formats::require(replica, LINES, "A line market").await?;
     }
-    if leader.limits.default_firm_delay {
+    if default_firm_delay {
         match formats::current(replica, MARKET_SAFEGUARDS).await? {
             MARKET_SAFEGUARDS.. => {
                 return Ok(Command::CreateFirmMarket { definition, options, default_non_runners, reference });

@@ -28,7 +28,11 @@ pub trait Direct: Sync {
 
     fn outcome(response: PeerResponse) -> Option<Self::Outcome>;
 
-    fn execute(&self, leader: &CellLeader) -> impl Future<Output = Result<Self::Outcome, Failure>> + Send;
+    fn execute(
+        &self,
+        leaders: &Leaders,
+        leader: &CellLeader,
+    ) -> impl Future<Output = Result<Self::Outcome, Failure>> + Send;
 }
 
 /// What to do after an attempt with an unknown outcome.
@@ -54,7 +58,7 @@ pub async fn serve<R: Direct>(leaders: &Leaders, request: &R) -> Result<R::Outco
     if R::NEEDS_DISK_SPACE && leader.replica.group.is_leader() {
         leaders.check_disk_space()?;
     }
-    leaders.router.with_deadline(leaders.router.default_deadline(), pin!(request.execute(leader))).await
+    leaders.router.with_deadline(leaders.router.default_deadline(), pin!(request.execute(leaders, leader))).await
 }
 
 struct DirectCall<'a, R> {

@@ -2,6 +2,7 @@
 
 use stakehold_raft::{CellId, Cells};
 
+use super::Leaders;
 use super::{
     admin::COMMON_ACTOR,
     cell::CellLeader,
@@ -12,7 +13,7 @@ use crate::{
     api::ApiError,
     domain::{
         command::{Command, Verdict},
-        format::{LOGINS, PEOPLE},
+        format::LOGINS,
         oversight::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
@@ -46,12 +47,12 @@ impl Direct for LoginRequest {
         if let PeerResponse::Login(outcome) = response { Some(outcome) } else { None }
     }
 
-    async fn execute(&self, leader: &CellLeader) -> Result<LoginOutcome, Failure> {
+    async fn execute(&self, _: &Leaders, leader: &CellLeader) -> Result<LoginOutcome, Failure> {
         let replica = &leader.replica;
         match self {
             Self::Change(command) => {
-                let is_of_person = matches!(command.action, LoginAction::Person(_));
-                formats::require(replica, if is_of_person { PEOPLE } else { LOGINS }, "A login").await?;
+                let needed = if let LoginAction::Person(action) = &command.action { action.format() } else { LOGINS };
+                formats::require(replica, needed, "A login").await?;
                 let actor = if let Holder::Account(account) = command.holder { account } else { COMMON_ACTOR };
                 match leader.wallet_command(actor, Command::Login(command.clone())).await? {
                     Verdict::Login(outcome) => Ok(outcome),

@@ -1,5 +1,5 @@
 //! Periodic work for one cell: passivation, the outbox's age, format upgrades, final results, journal retention,
-//! erasure.
+//! erasure, and links between accounts.
 
 use std::{
     sync::{Arc, Weak},
@@ -14,11 +14,12 @@ use crate::{
     domain::{
         cell::Cell,
         command::Command,
+        format::CLUSTER_SETTINGS,
         oversight::{
             login::{Asker, Holder, LoginAction, LoginCommand},
-            person::PersonAction,
+            person::{Details, PersonAction},
         },
-        types::MarketId,
+        types::{AccountId, MarketId},
     },
     shell::replica::{CellReplica, ExchangeHost, RaftProposal, hold::Hold},
 };
@@ -27,7 +28,7 @@ const FINALISE_EVERY_TICKS: u64 = 10;
 /// Markets made final at a time.
 const FINALISE_BATCH: usize = 16;
 const ERASE_EVERY_TICKS: u64 = 30 * FINALISE_EVERY_TICKS;
-const ERASE_BATCH: usize = 64;
+const PEOPLE_BATCH: usize = 64;
 
 /// Runs until the host is dropped.
 pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
@@ -40,20 +41,23 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
             leader.may_have_steps.notify_one();
         }
         sample_outbox(replica);
-        raising = raise_format(replica, raising);
-        if tick.is_multiple_of(FINALISE_EVERY_TICKS) {
+        raising = raise_format(&leader, raising);
+        if tick.is_multiple_of(FINALISE_EVERY_TICKS)
+            && let Ok(rules) = leader.settings.rules()
+        {
             let Some(host) = host.upgrade() else { return };
             // The host's time is checked against its peers, so a clock that jumps a month ahead makes nothing final.
             let now = host.now_ms();
-            if let Some(before) = leader.limits.final_after_ms.and_then(|after| now.checked_sub(after))
+            if let Some(before) = rules.final_after_ms.and_then(|after| now.checked_sub(after))
                 && !Hold::may_apply(&host)
             {
                 finalise_settled(replica, before);
             }
-            if let Some(before) = leader.limits.journal_keep_ms.and_then(|keep| now.checked_sub(keep)) {
+            if let Some(before) = rules.journal_keep_ms.and_then(|keep| now.checked_sub(keep)) {
                 trim_journal(replica, before);
             }
-            if let Some(before) = leader.limits.erase_after_ms.and_then(|after| now.checked_sub(after))
+            link_people(replica);
+            if let Some(before) = rules.erase_after_ms.and_then(|after| now.checked_sub(after))
                 && tick.is_multiple_of(ERASE_EVERY_TICKS)
             {
                 erase_closed(replica, before);
@@ -69,14 +73,16 @@ fn sample_outbox(replica: &CellReplica) {
 }
 
 /// Proposes a newer format once all nodes support it, unless the last proposal is still pending.
-fn raise_format(replica: &CellReplica, pending: Option<RaftProposal>) -> Option<RaftProposal> {
+fn raise_format(leader: &CellLeader, pending: Option<RaftProposal>) -> Option<RaftProposal> {
+    let replica = &leader.replica;
     if let Some(mut raising) = pending
         && (&mut raising).now_or_never().is_none()
     {
         return Some(raising);
     }
     let founding = replica.group.founding_format().filter(|_| replica.awaits_founding_format());
-    let format = founding.unwrap_or_else(|| replica.group.agreed_format());
+    let highest = if leader.settings.is_awaited() { CLUSTER_SETTINGS - 1 } else { u16::MAX };
+    let format = founding.unwrap_or_else(|| replica.group.agreed_format().min(highest));
     if !replica.group.is_leader() || replica.read(Cell::format) >= format {
         return None;
     }
@@ -102,13 +108,27 @@ fn finalise_settled(replica: &CellReplica, before: u64) {
 
 fn erase_closed(replica: &CellReplica, closed_before: u64) {
     if replica.group.is_leader() {
-        for account in replica.read(|cell| Vec::from_iter(cell.erasable(closed_before).take(ERASE_BATCH))) {
-            let action = LoginAction::Person(PersonAction::Erase { closed_before });
-            let command = LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action };
-            // An account whose proposal fails is found again next time.
-            drop(replica.group.propose(MetaOr::Cell(Command::Login(Box::new(command)))));
+        for account in replica.read(|cell| Vec::from_iter(cell.erasable(closed_before).take(PEOPLE_BATCH))) {
+            propose_for(replica, account, PersonAction::Erase { closed_before });
         }
     }
+}
+
+/// Folding a name depends on a library's tables, so it happens here and not in the cell.
+fn link_people(replica: &CellReplica) {
+    if replica.group.is_leader() {
+        let marks = |(account, details): (AccountId, &Details)| (account, details.marks());
+        for (account, marks) in replica.read(|cell| Vec::from_iter(cell.unlinked().take(PEOPLE_BATCH).map(marks))) {
+            propose_for(replica, account, PersonAction::Link(marks));
+        }
+    }
+}
+
+/// An account whose proposal fails is found again next time.
+fn propose_for(replica: &CellReplica, account: AccountId, action: PersonAction) {
+    let command =
+        LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action: LoginAction::Person(action) };
+    drop(replica.group.propose(MetaOr::Cell(Command::Login(Box::new(command)))));
 }
 
 fn trim_journal(replica: &CellReplica, before: u64) {

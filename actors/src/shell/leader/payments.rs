@@ -44,7 +44,7 @@ pub async fn serve(
     let commit = async |command: PaymentCommand| {
         let (account, mut command) = (command.account(), Command::Payment(Box::new(command)));
         if let Some(reason) = reason {
-            command = admin::attribute(leader, principal.actor(), reason, command).await?;
+            command = admin::attribute(leaders, leader, principal.actor(), reason, command).await?;
         }
         verdicts::plain(leader.wallet_command(account, command).await?)
     };
@@ -88,17 +88,25 @@ async fn begin(
     amount: Minor,
     reference: Reference,
 ) -> Result<PaymentCommand, Failure> {
-    let limits = &leader.limits;
+    let rules = leader.settings.rules()?;
     let has_handling =
         flow == Flow::Withdrawal && formats::current(&leader.replica, PAYMENT_SAFEGUARDS).await? >= PAYMENT_SAFEGUARDS;
-    let handling = Handling { approve_unplayed: limits.approve_unplayed, ..Handling::default() };
+    let handling = Handling { approve_unplayed: rules.approve_unplayed, ..Handling::default() };
     let provider =
-        limits.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
-    let Some((provider, terms)) = provider.zip(limits.payments) else {
+        rules.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
+    let Some((provider, terms)) = provider.zip(rules.payments) else {
         let stored = |cell: &Cell| cell.payment_by_reference(id.account, &reference).map(|_| Ok(()));
-        let terms = if has_handling { staff_payouts::terms(leaders, leader, stored).await? } else { None };
+        let terms = if has_handling { staff_payouts::terms(leaders, leader, &rules, stored).await? } else { None };
         return Ok(for_staff(terms.ok_or(Refusal::NoProvider)?, id, amount, reference, handling));
     };
+    if !rules.has_own_decimals || !leader.settings.own.rules.uses(provider) {
+        let provider = provider.name();
+        tracing::warn!(
+            provider,
+            "a payment was refused: this node lacks the provider, or the decimals are not the currency's"
+        );
+        return Err(Refusal::NoProvider.into());
+    }
     let call = NewPayment {
         id,
         flow,
@@ -119,13 +127,13 @@ pub async fn own_withdrawal(
     amount: Minor,
     reference: Reference,
 ) -> Result<Command, Failure> {
-    let limits = &leader.limits;
+    let rules = leader.settings.rules()?;
     let stored = |cell: &Cell| cell.verdict_of_withdrawal(account, amount, &reference);
-    if let Some(terms) = staff_payouts::terms(leaders, leader, stored).await? {
-        let handling = Handling { is_instant: true, approve_unplayed: limits.approve_unplayed, by_staff: true };
+    if let Some(terms) = staff_payouts::terms(leaders, leader, &rules, stored).await? {
+        let handling = Handling { is_instant: true, approve_unplayed: rules.approve_unplayed, by_staff: true };
         return Ok(Command::Payment(Box::new(for_staff(terms, new_id(leaders, account), amount, reference, handling))));
     }
-    if !limits.allows_unpaid_withdrawals() {
+    if !rules.allows_unpaid_withdrawals() {
         return Err(ApiError::Forbidden.into());
     }
     Ok(Command::Withdraw { account, amount, reference })
@@ -167,7 +175,7 @@ impl Direct for PaymentCommand {
         if let PeerResponse::Response(Response::Payment(view)) = response { Some(*view) } else { None }
     }
 
-    async fn execute(&self, leader: &CellLeader) -> Result<PaymentView, Failure> {
+    async fn execute(&self, _: &Leaders, leader: &CellLeader) -> Result<PaymentView, Failure> {
         let replica = &leader.replica;
         formats::require(replica, PAYMENTS, "A payment").await?;
         // Most polls and reconciliations bring nothing new, and need no entry in the log.

@@ -17,6 +17,7 @@ use super::{
     order::CallContext,
     payments, reply, sportsbook, verdicts,
 };
+use crate::domain::matches::MatchAction;
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
@@ -216,7 +217,9 @@ async fn serve_command(
         }
         R::Match(call) => {
             formats::require(&leader.replica, MATCHES, "A call on a whole event").await?;
-            (Match(call.event), Command::Match { call, is_firm: leader.limits.default_firm_delay })
+            // Only a creation needs the settings, and a suspension must not wait for them.
+            let is_firm = matches!(call.action, MatchAction::Create(_)) && leader.settings.rules()?.default_firm_delay;
+            (Match(call.event), Command::Match { call, is_firm })
         }
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
@@ -285,7 +288,7 @@ async fn serve_command(
         | R::Audit => unreachable!("orders and reads are dispatched earlier"),
     };
     let command = match reason {
-        Some(reason) => admin::attribute(leader, principal.actor(), reason, command).await?,
+        Some(reason) => admin::attribute(leaders, leader, principal.actor(), reason, command).await?,
         None => command,
     };
     let replica = &leader.replica;

@@ -54,7 +54,7 @@ impl Direct for TicketCommand {
         if let PeerResponse::Response(response) = response { Some(response) } else { None }
     }
 
-    async fn execute(&self, leader: &CellLeader) -> Result<Response, Failure> {
+    async fn execute(&self, _: &Leaders, leader: &CellLeader) -> Result<Response, Failure> {
         formats::require(&leader.replica, SPORTSBOOK, "A ticket").await?;
         let Self(step, priced) = self;
         let command = match step {
@@ -107,7 +107,7 @@ pub async fn serve(
     formats::require(&leader.replica, SPORTSBOOK, "The sportsbook").await?;
     let mut command = Command::Sportsbook(Box::new(command));
     if let Some(reason) = reason {
-        command = admin::attribute(leader, principal.actor(), reason, command).await?;
+        command = admin::attribute(leaders, leader, principal.actor(), reason, command).await?;
     }
     if let Some(market) = market {
         verdicts::plain(leader.market_command(market, command).await?)?;

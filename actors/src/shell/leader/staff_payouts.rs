@@ -12,7 +12,7 @@ use crate::{
         oversight::admin::{AdminOutcome, AdminQuery, AdminRequest},
         types::Refusal,
     },
-    shell::failure::Failure,
+    shell::{failure::Failure, limits::Rules},
 };
 
 const UNDECIDED: &str = "Withdrawals are paused, and nothing was debited. Earlier ones were paid outside the exchange, so \
@@ -25,10 +25,11 @@ const NOT_UPGRADED: &str = "Withdrawals are paused, and nothing was debited. Sta
 pub async fn terms(
     leaders: &Leaders,
     leader: &CellLeader,
+    rules: &Rules,
     stored: impl FnOnce(&Cell) -> Option<Result<(), Refusal>>,
 ) -> Result<Option<StaffTerms>, Failure> {
-    let Some(terms) = leader.limits.staff_payouts else { return Ok(None) };
-    let is_default = leader.limits.staff_payouts_by_default;
+    let Some(terms) = rules.staff_payouts else { return Ok(None) };
+    let is_default = rules.staff_payouts_by_default;
     let needed = if is_default { UNPAID_WITHDRAWALS } else { PAYMENT_SAFEGUARDS };
     let format = formats::current(&leader.replica, needed).await?;
     let why = if format < needed {

@@ -18,12 +18,13 @@ pub use self::{
     reconcile::Report,
 };
 use super::exchange::Exchange;
+use crate::domain::format::{PAID_ONCE, PAYMENT_SAFEGUARDS};
 use crate::{
     api::ApiError,
     domain::{
         money::{
             decimals::Decimals,
-            payments::{Currency, Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider},
+            payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider},
         },
         oversight::{
             admin::{Actor, AdminRequest},
@@ -49,12 +50,11 @@ enum Match {
 pub struct Driver {
     exchange: Arc<Exchange>,
     clients: Vec<Arc<dyn Client>>,
-    currency: Currency,
 }
 
 impl Driver {
-    pub fn new(exchange: Arc<Exchange>, clients: Vec<Arc<dyn Client>>, currency: Currency) -> Arc<Self> {
-        Arc::new(Self { exchange, clients, currency })
+    pub fn new(exchange: Arc<Exchange>, clients: Vec<Arc<dyn Client>>) -> Arc<Self> {
+        Arc::new(Self { exchange, clients })
     }
 
     /// Takes the payments' steps until it is dropped.
@@ -93,8 +93,11 @@ impl Driver {
         if self.observe_known(id, seen).await?.is_some() {
             return Ok(false);
         }
-        if seen.currency != self.currency {
-            let problem = format!("has the payment {id} in {}, and `currency` is {}", seen.currency, self.currency);
+        let applied = self.exchange.settings();
+        let own =
+            applied.settings.currency().map(|(own, _)| own).or(applied.rules.payments.map(|terms| terms.currency));
+        if own != Some(seen.currency) {
+            let problem = format!("has the payment {id} in {}, which is not the exchange's `currency`", seen.currency);
             return Err(Error::Provider(seen.provider, problem));
         }
         match self.exchange.drive_payment(PaymentCommand::Adopt(id, seen.clone())).await {
@@ -112,7 +115,7 @@ impl Driver {
         {
             let agrees = (own.provider, own.provider_id.as_ref(), own.flow, own.amount, own.currency)
                 == (seen.provider, Some(&seen.provider_id), seen.flow, seen.amount, seen.currency);
-            if !agrees || self.is_paid_again(&own, seen).await? {
+            if !agrees || !self.exchange.has_format(PAID_ONCE) && self.is_paid_again(&own, seen).await? {
                 return Ok(Match::Differs);
             }
             return self.revise(own, seen.clone()).await.map(|()| Match::Agrees);
@@ -121,8 +124,8 @@ impl Driver {
         Ok(if moves_money { Match::Unknown } else { Match::Agrees })
     }
 
-    /// Opens a case with a hold if the provider has paid a withdrawal whose money has returned to the wallet. `seen` may
-    /// be older than the return, so only a new fetch can tell.
+    /// For a cell that cannot revise a withdrawal: opens a case with a hold if the provider has paid one that had come
+    /// back. `seen` may be older than the return, so only a new fetch can tell.
     async fn is_paid_again(&self, own: &PaymentView, seen: &Observation) -> Result<bool, Error> {
         let is_paid = |seen: &Observation| seen.facts.completed && !seen.facts.returned;
         let is_suspect = own.status == PaymentStatus::Returned && is_paid(seen);
@@ -134,12 +137,19 @@ impl Driver {
         Ok(true)
     }
 
-    /// If the provider has other refunds or disputes than the deposit, either `seen` is stale or money has come back.
+    /// If the provider has another refund, dispute or return than the payment, either `seen` is stale or money has moved.
     /// Only a fetch that began after `own` was read can tell.
     async fn revise(&self, mut own: PaymentView, mut seen: Observation) -> Result<(), Error> {
         for _ in 0..REVISIONS_MAX {
-            let agrees = (own.refunded, own.disputed) == (seen.facts.refunded, seen.facts.disputed());
-            if agrees || own.status != PaymentStatus::Captured || !self.exchange.may_revise_payments() {
+            let (differs, format) = match own.status {
+                PaymentStatus::Captured => {
+                    ((own.refunded, own.disputed) != (seen.facts.refunded, seen.facts.disputed()), PAYMENT_SAFEGUARDS)
+                }
+                PaymentStatus::Paid => (seen.facts.returned, PAID_ONCE),
+                PaymentStatus::Returned => (seen.facts.completed && !seen.facts.returned, PAID_ONCE),
+                _ => return Ok(()),
+            };
+            if !differs || !self.exchange.has_format(format) {
                 return Ok(());
             }
             let Some(fresh) = self.fetch(&own).await? else { return Ok(()) };
@@ -151,7 +161,7 @@ impl Driver {
             }
             own = revised;
         }
-        Err(Error::Provider(own.provider, format!("keeps changing the deposit {}", own.id)))
+        Err(Error::Provider(own.provider, format!("keeps changing the payment {}", own.id)))
     }
 
     /// Opens the case of a payment that only the provider knows: about the account that its id names, or else in cell
@@ -180,6 +190,6 @@ impl Driver {
 
 impl fmt::Debug for Driver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Driver").field("currency", &self.currency).finish_non_exhaustive()
+        f.debug_struct("Driver").finish_non_exhaustive()
     }
 }

@@ -7,8 +7,9 @@
 mod later;
 
 use stakehold_raft::{
-    CellId, Machine, Out,
+    CellId, Cells, Machine, Out,
     backup::Cut,
+    ids::kind,
     machine::Stamp,
     meta::{Meta, MetaOr, WithMeta},
     plain,
@@ -20,7 +21,10 @@ use super::{
     replica::{
         ExchangeMachine,
         hold::{Gap, Hold},
+        settings::BALLOTS,
     },
+    settings::InForce,
+    voting::FOUNDING_SPACE,
 };
 use crate::{
     api::Principal,
@@ -38,7 +42,7 @@ pub struct Prepared {
 }
 
 /// [Recovers](Cell::recover) every cell, puts the exchange on hold, and then delivers all messages. The meta cell loses
-/// its members, the operator's tokens, the ticket key, and the records in the spaces `forget`.
+/// its members and their ballots, the operator's tokens, the ticket key, and the records in the spaces `forget`.
 ///
 /// `latest` is the newest state in the backup, if that is not the cut.
 ///
@@ -86,6 +90,31 @@ pub fn expect_provider(cut: &mut Cut<ExchangeMachine>) {
     });
 }
 
+/// Holds the withdrawals of each account that has one among the later acts. Call it after [`prepare`].
+pub fn hold_lost_withdrawals(cut: &mut Cut<ExchangeMachine>, cells: Cells, later: &[LaterAct]) {
+    cut.change(0, |id, _, machine, _| {
+        for LaterAct { act, reference, .. } in later {
+            if let (Act::Withdrawal { account, amount }, WithMeta::Cell(cell)) = (act, &mut *machine)
+                && cells.cell_of(kind::ACCOUNT, account.0) == id
+            {
+                cell.note_lost_withdrawal(*account, *amount, reference.clone());
+            }
+        }
+    });
+}
+
+pub fn settings_of(cut: &Cut<ExchangeMachine>) -> Option<InForce> {
+    InForce::read(cut.get(CellId::META)?.machine().meta()).map(|(settings, _)| settings)
+}
+
+pub fn put_settings(cut: &mut Cut<ExchangeMachine>, settings: &InForce) {
+    cut.change(0, |id, stamp, machine, _| {
+        if id == CellId::META {
+            machine.apply(stamp, MetaOr::Meta(settings.put(None)), &mut Out::new([].into()));
+        }
+    });
+}
+
 /// Also returns the number of tokens that `latest` has revoked.
 fn without_revoked(meta: &Meta, latest: Option<&Meta>, forget: &[&str]) -> (Meta, u64) {
     let is_accounts = |value: &[u8]| matches!(plain::read(value), Ok(Principal::Account(_)));
@@ -93,7 +122,7 @@ fn without_revoked(meta: &Meta, latest: Option<&Meta>, forget: &[&str]) -> (Meta
     let revoked = meta.records(TOKENS).filter(|(key, record)| is_accounts(&record.value) && is_revoked(key)).count();
     let meta = meta.for_new_cluster(|space, key, record| match space {
         TOKENS => is_accounts(&record.value) && !is_revoked(key),
-        _ => space != ticket_key::SPACE && !forget.contains(&space),
+        _ => ![ticket_key::SPACE, BALLOTS, FOUNDING_SPACE].contains(&space) && !forget.contains(&space),
     });
     (meta, revoked as u64)
 }

@@ -21,7 +21,8 @@ use self::{
 };
 use super::{
     failure::{BUSY, Failure},
-    replica::ExchangeHost,
+    limits::Limits,
+    replica::{ExchangeHost, settings::SettingsReader},
     trace::SpanContext,
 };
 use crate::{
@@ -44,13 +45,14 @@ pub struct Router {
     pub cells: Cells,
     /// Timeout of a call that names no deadline.
     pub default_timeout_ms: u64,
+    pub settings: Arc<SettingsReader>,
     outages: Outages,
 }
 
 impl Router {
-    pub fn new(world: World, host: Arc<ExchangeHost>, cells: Cells, default_timeout_ms: u64) -> Self {
-        let outages = Outages::new(cells);
-        Self { world, host, cells, default_timeout_ms, outages }
+    pub fn new(world: World, host: Arc<ExchangeHost>, cells: Cells, limits: &Limits) -> Self {
+        let (outages, settings) = (Outages::new(cells), Arc::new(SettingsReader::new(&host, limits)));
+        Self { world, host, cells, default_timeout_ms: limits.deadline_ms, settings, outages }
     }
 
     pub fn cell_of(&self, key: RoutingKey) -> Result<CellId, ApiError> {

@@ -73,7 +73,9 @@ impl Status {
             fsyncs: status.log.syncs,
             log_bytes: status.log.bytes,
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            note: troubles::note(&self.router.host, &status),
+            note: troubles::note(&self.router.host, &status).or_else(|| {
+                self.router.settings.is_awaited().then(|| self.router.settings.electorate().inherit().err())?
+            }),
         };
         NodeReport { node, cells }
     }

@@ -39,10 +39,13 @@ use super::{
     target::checked_token,
     tls,
 };
+use crate::protocol::json::markets::Market;
+use crate::sys::cleartext;
 use crate::{
     protocol::json::{Empty, accounts, acts::REASON, books, cluster, payments::ClusterCurrency},
     sys::text::trim,
 };
+use serde_json::Value;
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
@@ -78,6 +81,7 @@ struct Shared {
     /// `host:port`.
     address: String,
     host: HeaderValue,
+    is_exposed: bool,
     tls: Option<(TlsConnector, ServerName<'static>)>,
     idle: Mutex<Vec<Sender>>,
 }
@@ -106,7 +110,8 @@ impl HttpClient {
         };
         let address = if uri.port().is_some() { authority.to_owned() } else { format!("{authority}:{port}") };
         let host = HeaderValue::from_str(authority).map_err(|_| setup("it is no address"))?;
-        let shared = Arc::new(Shared { url: target.http.clone(), address, host, tls, idle: Mutex::default() });
+        let (url, is_exposed) = (target.http.clone(), cleartext::is_exposed(&target.http));
+        let shared = Arc::new(Shared { url, address, host, is_exposed, tls, idle: Mutex::default() });
         let token = target.token.as_deref().map(|token| checked_token(token, "The token")).transpose()?;
         Ok(Self { shared, authorization: None, reason: None, failover: None }.with_token(token))
     }
@@ -200,7 +205,7 @@ impl HttpClient {
     /// # Errors
     /// [`ClientError::Api`] if the exchange returned an error; otherwise the reason why it gave no response.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
-        self.call_with_body(request).await.map(|(response, _)| response)
+        self.call_with_body(request, None).await.map(|(response, _)| response)
     }
 
     /// As [`Self::call`], with the response's details.
@@ -208,12 +213,31 @@ impl HttpClient {
     /// # Errors
     /// As for [`Self::call`].
     pub async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
-        let (response, body) = self.call_with_body(request).await?;
+        let (response, body) = self.call_with_body(request, None).await?;
         let details = rest::details(&response, &body)?;
         Ok((response, details))
     }
 
-    async fn call_with_body(&self, mut request: Request) -> Result<(Response, Bytes), ClientError> {
+    /// Settles a market or removes a runner, with `more` fields in the body. Also returns the related markets that stay
+    /// suspended.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn call_related(
+        &self,
+        request: Request,
+        more: Option<(&str, Value)>,
+    ) -> Result<(Response, Details, Vec<MarketId>), ClientError> {
+        let (response, body) = self.call_with_body(request, more).await?;
+        let details = rest::details(&response, &body)?;
+        Ok((response, details, rest::read::<Market>(&body)?.related_suspended))
+    }
+
+    async fn call_with_body(
+        &self,
+        mut request: Request,
+        more: Option<(&str, Value)>,
+    ) -> Result<(Response, Bytes), ClientError> {
         if let Request::CreateAccount { account, name } = request {
             self.create_account(Some(account), name).await?;
             request = Request::GetAccount { account };
@@ -227,7 +251,12 @@ impl HttpClient {
             (false, Some(_)) => Repeat::UnderReference,
             (false, None) => Repeat::Never,
         };
-        let rest::Outgoing { method, path, body, decode } = rest::outgoing(request);
+        let rest::Outgoing { method, path, mut body, decode } = rest::outgoing(request);
+        if let Some((name, value)) = more {
+            let mut fields: Value = rest::read(&body)?;
+            fields[name] = value;
+            body = fields.to_string().into_bytes();
+        }
         let (status, answer) = self.dispatch(method, &path, body.into(), repeat).await?;
         let response = match status.as_u16() {
             200..300 => decode(&answer),
@@ -399,6 +428,9 @@ impl HttpClient {
         body: Bytes,
         last_event: Option<u64>,
     ) -> Result<(hyper::Response<Incoming>, Sender), ClientError> {
+        if self.shared.is_exposed && (self.authorization.is_some() || !body.is_empty()) {
+            cleartext::require_private(&self.shared.url, "your token or password").map_err(ClientError::Setup)?;
+        }
         let mut request = hyper::Request::new(Full::new(body));
         *request.method_mut() = method;
         *request.uri_mut() =

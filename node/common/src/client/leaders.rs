@@ -1,7 +1,6 @@
 //! Tracks which node leads each cell.
 //!
-//! Each node is asked only about itself, so a response never supplies an address. The source is `stakehold_leader` in
-//! `/metrics`, which every release serves without a token.
+//! Each node is asked only about itself, so a response never supplies an address.
 
 use std::{
     collections::BTreeMap,
@@ -19,8 +18,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{ClientError, HttpClient, Target};
-use crate::protocol::cell_name;
+use super::{ClientError, HttpClient, Target, rest};
+use crate::protocol::json::cluster::LedCells;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const POLL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -147,28 +146,13 @@ impl Table {
 }
 
 pub(super) async fn cells_led_by(node: &HttpClient) -> Result<Vec<CellId>, ClientError> {
-    let metrics = node.exchange(Method::GET, "/metrics", Bytes::new()).await?;
-    Ok(led_cells(&String::from_utf8_lossy(&metrics)))
-}
-
-fn led_cells(metrics: &str) -> Vec<CellId> {
-    let names = metrics.lines().filter_map(|line| line.strip_prefix("stakehold_leader{cell=\"")?.strip_suffix("\"} 1"));
-    names.filter_map(cell_name::parse).collect()
+    let led: LedCells = rest::read(&node.exchange(Method::GET, "/v1/leaders", Bytes::new()).await?)?;
+    Ok(led.cells.into_iter().map(CellId).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::{Rank::*, *};
-
-    #[test]
-    fn metrics_show_which_cells_a_node_leads() {
-        let metrics = r#"stakehold_leader{cell="c11"} 1
-stakehold_leader{cell="c2"} 0
-stakehold_leader{cell="c99999"} 1
-stakehold_owed{cell="c2"} 1
-"#;
-        assert_eq!(led_cells(metrics), [CellId(11)]);
-    }
 
     #[test]
     fn the_latest_claim_wins_and_a_silent_node_comes_last() {

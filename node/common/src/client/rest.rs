@@ -163,7 +163,7 @@ pub fn outgoing(request: Request) -> Outgoing {
             post(format!("/v1/markets/{id}/resettle"), &markets::Settle::from_result(result, reference), market)
         }
         R::RemoveRunner { market: id, runner, factor, reference } => {
-            let body = markets::RemoveRunner { runner, factor, reference: Some(reference) };
+            let body = markets::RemoveRunner { runner, factor, others: Vec::new(), reference: Some(reference) };
             post(format!("/v1/markets/{id}/remove-runner"), &body, market)
         }
         R::Status => {
@@ -297,7 +297,7 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::CashOut(call) => {
             let CashOut { account, market, reference, share_bp, min_value, market_version } = *call;
             let (account, reference) = (Some(account), Some(reference));
-            let body = cash_out::CashOut { account, reference, share_bp, min_value, market_version };
+            let body = cash_out::CashOut { account, reference, share_bp, min_value, any_price: false, market_version };
             post(format!("/v1/markets/{market}/cash-out"), &body, decode::cashed_out)
         }
         R::QuoteCashOut { account, market, share_bp } => {

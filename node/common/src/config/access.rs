@@ -16,20 +16,11 @@ pub struct Access {
     /// 0 is no limit.
     pub connections_per_address: usize,
     pub login_threads: usize,
-    /// `None` stands for `localhost` with any port.
-    pub passkey_origin: Option<Url>,
-    pub refuse_common_passwords: bool,
 }
 
 impl Default for Access {
     fn default() -> Self {
-        Self {
-            trusted_proxies: Vec::new(),
-            connections_per_address: 0,
-            login_threads: 1,
-            passkey_origin: None,
-            refuse_common_passwords: true,
-        }
+        Self { trusted_proxies: Vec::new(), connections_per_address: 0, login_threads: 1 }
     }
 }
 

@@ -1,9 +1,6 @@
 //! The `forecast.*` settings.
 
-use serde::Deserialize;
-
-/// The meta cell's leader applies its own values, so they should be equal on all nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Forecast {
     /// Time until a new node is usable.
     pub lead_s: u64,

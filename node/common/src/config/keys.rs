@@ -66,6 +66,12 @@ pub const KEYS: &[Key] = &[
     key("founding", Kind::Path, "founding.json", "The founding record that `stakehold init` wrote"),
     key("listen.http", Kind::Text, "127.0.0.1:8081", "Address and port of the HTTP API"),
     key("listen.quic", Kind::Text, "127.0.0.1:9081", "Address and UDP port for other nodes, QUIC clients and HTTP/3"),
+    key(
+        "listen.metrics",
+        Kind::Text,
+        "",
+        "Private address and port that serves all metrics, without a token or TLS; off if empty",
+    ),
     key("listen.exchange_api", Kind::Text, "", "Address and TLS port of the Betfair-compatible API; off if empty"),
     key(
         "listen.exchange_stream",
@@ -77,21 +83,21 @@ pub const KEYS: &[Key] = &[
     key("tls.cert", Kind::Path, "node.pem", "This node's certificate"),
     key("tls.key", Kind::Path, "node.key", "This node's private key"),
     key("tls.ca_key", Kind::Path, "", "The CA's private key, with which this node admits new nodes; off if empty"),
-    key("tls.http", Kind::Boolean, "false", "Serve the HTTP API with TLS (QUIC always has it)"),
+    key(
+        "tls.http",
+        Kind::Boolean,
+        "false",
+        "Serve the HTTP API with TLS (QUIC always has it). Required unless listen.http is on loopback",
+    ),
     key("tls.exchange_cert", Kind::Path, "", "Certificate chain of the Betfair-compatible ports; tls.cert if empty"),
     key("tls.exchange_key", Kind::Path, "", "Private key of the Betfair-compatible ports; tls.key if empty"),
-    key(
-        "currency",
-        Kind::Text,
-        "GBP",
-        "Currency that the payment provider charges and the Betfair-compatible API reports; keep it equal on all nodes",
-    ),
-    key(
-        "currency_decimals",
-        Kind::Integer { min: 0, max: 4 },
-        "2",
-        "Decimal places of the currency, such as 0 for JPY; a change converts no balance. Keep it equal on all nodes",
-    ),
+    key("currency", Kind::Text, "GBP", "The currency of all amounts, by ISO 4217. It is fixed once there is money"),
+    Key {
+        path: "currency_decimals",
+        kind: Kind::Integer { min: 0, max: 4 },
+        default: None,
+        meaning: "Decimal places of the currency, by default those of ISO 4217. They are fixed once there is money",
+    },
     key(
         "cors_origins",
         Kind::Origins,
@@ -178,6 +184,12 @@ pub const KEYS: &[Key] = &[
          snapshots",
     ),
     key(
+        "snapshot.every_s",
+        Kind::Integer { min: 1, max: 86_400 },
+        "43200",
+        "Maximum seconds between snapshots of a group that changes. Erased personal data then leaves the log",
+    ),
+    key(
         "snapshot.keep_entries",
         Kind::Integer { min: 10, max: 100_000_000 },
         "10000",
@@ -226,7 +238,7 @@ pub const KEYS: &[Key] = &[
         "default_non_runners",
         Kind::Word(&["COVERED", "UNCOVERED", "NONE"]),
         "COVERED",
-        "Non-runner policy of new markets that specify none; keep it equal on all nodes. COVERED reserves margin for \
+        "Non-runner policy of new markets that specify none. COVERED reserves margin for \
          non-runners. With UNCOVERED, two accounts that expect a non-runner can take any amount from the operator. \
          NONE allows no removal",
     ),
@@ -234,7 +246,7 @@ pub const KEYS: &[Key] = &[
         "default_firm_delay",
         Kind::Boolean,
         "true",
-        "Whether new markets have a firm bet delay; keep it equal on all nodes. Without one, a customer can undo an \
+        "Whether new markets have a firm bet delay. Without one, a customer can undo an \
          in-play bet during its delay, and so keep only the bets that have turned out well",
     ),
     key(
@@ -248,8 +260,8 @@ pub const KEYS: &[Key] = &[
         "journal_keep_days",
         Kind::Integer { min: 0, max: 36_500 },
         "0",
-        "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good. A node \
-         with this setting opens no ledger log, and an open one keeps all records",
+        "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good. With \
+         this setting no ledger log is opened, and an open one keeps all records",
     ),
     key(
         "frontend_threads",
@@ -275,8 +287,7 @@ pub const KEYS: &[Key] = &[
         "forecast.lead_s",
         Kind::Integer { min: 1, max: 21_600 },
         "1800",
-        "Seconds until a new node is usable. The forecast asks for nodes this long before they are needed. Keep all \
-         forecast settings equal on all nodes",
+        "Seconds until a new node is usable. The forecast asks for nodes this long before they are needed",
     ),
     key(
         "forecast.quiet_s",
@@ -296,6 +307,7 @@ pub const KEYS: &[Key] = &[
         "",
         "URL of an OpenTelemetry collector for traces and logs over HTTP, such as http://127.0.0.1:4318; off if empty",
     ),
+    key("otlp.allow_plain", Kind::Boolean, "false", "Allow a collector on another machine without TLS"),
     key("otlp.headers_file", Kind::Path, "", "File of headers for the collector, one `Name: value` to a line"),
     key(
         "otlp.sample_one_in",
@@ -378,7 +390,7 @@ pub const KEYS: &[Key] = &[
     key(
         "identity.required_for",
         Kind::List,
-        "",
+        "deposits,bets",
         "What a newly registered account must be verified for: deposits, bets, withdrawals",
     ),
     key("identity.provider_url", Kind::Text, "", "URL of a provider that checks identities; only staff do if empty"),
@@ -422,6 +434,10 @@ pub const KEYS: &[Key] = &[
 pub(crate) const PEERS: &str = "peers";
 
 impl Key {
+    pub fn help(&self) -> String {
+        if self.is_of_cluster() { format!("{}. A cluster setting", self.meaning) } else { self.meaning.into() }
+    }
+
     /// The environment variable: `listen.http` is `STAKEHOLD_LISTEN_HTTP`.
     pub fn variable(&self) -> String {
         variable(self.path)

@@ -1,9 +1,10 @@
 //! A node's configuration. In rising precedence: defaults, file, environment, flags.
 //!
-//! [`keys`] lists all settings. Values that the whole cluster must agree on (members, cells, replicas) belong in the
-//! founding record instead.
+//! [`keys`] lists all settings. Those that decide money or rights are the [`cluster`]'s. Members, cells and replicas
+//! are in the founding record.
 
 pub mod access;
+pub mod cluster;
 pub mod encryption;
 pub mod exchange_api;
 pub mod forecast;
@@ -16,14 +17,14 @@ pub mod payments;
 pub mod site;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use serde::Deserialize;
-use stakehold_actors::domain::listing::options::NonRunners;
+use stakehold_actors::shell::settings::Ballot;
 use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
@@ -38,7 +39,7 @@ use crate::sys::{files, text};
 const FRAME_HEADROOM_BYTES: usize = 3 << 20;
 
 /// `STAKEHOLD_*` suffixes that are not settings but cause no warning.
-const OTHER_VARIABLES: [&str; 6] = ["CONFIG", "URL", "TOKEN", "CA", "DATA_DIR", "INFO"];
+const OTHER_VARIABLES: [&str; 7] = ["ALLOW_PLAIN", "CONFIG", "URL", "TOKEN", "CA", "DATA_DIR", "INFO"];
 
 /// An invalid configuration. The message says how to fix it.
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +56,16 @@ pub enum ConfigError {
     Missing { key: String, variable: String, flag: String },
     #[error("`{key}` ({value}) has to be {expected}.")]
     Conflict { key: String, value: String, expected: String },
+    #[error(
+        "Other machines can reach `listen.http` ({address}), so set `tls.http`: true encrypts it, and false sends tokens \
+         and passwords in the clear, as behind a proxy on a private network."
+    )]
+    Exposed { address: SocketAddr },
+    #[error(
+        "`site.url` is HTTPS and this node is not, so a proxy stands before it; name the proxy in `trusted_proxies`, or all \
+         visitors would share one address and its limits."
+    )]
+    UnknownProxy,
 }
 
 fn hint(nearest: Option<&str>) -> String {
@@ -72,17 +83,21 @@ pub struct Config {
     pub founding: PathBuf,
     pub listen_http: SocketAddr,
     pub listen_quic: SocketAddr,
+    /// Serves all metrics, without a token or TLS.
+    pub listen_metrics: Option<SocketAddr>,
     pub tls: TlsFiles,
     /// The CA's private key, if this node admits new nodes.
     pub ca_key: Option<PathBuf>,
     /// Whether to serve HTTPS.
     pub tls_http: bool,
+    /// The settings that the configuration gives, even if at their default.
+    pub named: BTreeSet<&'static str>,
     /// Origins whose web pages may call the HTTP API.
     pub cors_origins: Origins,
     pub access: access::Access,
     pub exchange_api: ExchangeApi,
-    /// Decimal places between the unit of the currency and the minor unit of all amounts.
-    pub currency_decimals: u8,
+    /// This node's values of the [`cluster`]'s settings. Its `inherited` has all that only the file gives.
+    pub ballot: Ballot,
     /// Overrides of the members' addresses.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
@@ -97,19 +112,11 @@ pub struct Config {
     pub format: u16,
     /// Whether `format` was set explicitly, which means that the operator may want to roll back.
     pub format_held: bool,
-    /// Time from settlement until a market becomes final. `None` disables automatic finalisation.
-    pub final_after_ms: Option<u64>,
-    /// The policy of a new market that names none.
-    pub default_non_runners: NonRunners,
-    pub default_firm_delay: bool,
-    /// Age after which journal records are dropped, in whole volumes. `None` keeps them for good.
-    pub journal_keep_days: Option<u64>,
     /// Threads for client connections. `None` chooses by the number of cores.
     pub frontend_threads: Option<usize>,
     pub drain: Duration,
     /// How long a stopping node keeps serving after it has stopped being ready.
     pub drain_delay: Duration,
-    pub forecast: forecast::Forecast,
     pub otlp: otlp::Otlp,
     pub payments: payments::Payments,
     pub public: site::Public,
@@ -152,6 +159,7 @@ pub struct Raft {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Snapshot {
     pub every_entries: u64,
+    pub every_s: u64,
     pub keep_entries: u64,
 }
 
@@ -184,11 +192,7 @@ struct Raw {
     tls: RawTls,
     cors_origins: String,
     trusted_proxies: String,
-    passkey_origin: String,
     login_threads: usize,
-    refuse_common_passwords: bool,
-    currency: String,
-    currency_decimals: u8,
     #[serde(default)]
     peers: BTreeMap<String, String>,
     limits: Limits,
@@ -199,21 +203,15 @@ struct Raw {
     encryption: encryption::RawEncryption,
     scrub_every_s: u64,
     format: u16,
-    final_after_days: u64,
-    default_non_runners: NonRunners,
-    default_firm_delay: bool,
-    journal_keep_days: u64,
     frontend_threads: String,
     drain_ms: u64,
     drain_delay_ms: u64,
-    forecast: forecast::Forecast,
     otlp: otlp::RawOtlp,
     payments: payments::RawPayments,
     site: site::Site,
     registration: site::Registration,
     mail: site::Mail,
     identity: site::Identity,
-    privacy: site::Privacy,
     log: ledger_log::RawLog,
 }
 
@@ -221,6 +219,7 @@ struct Raw {
 struct RawListen {
     http: String,
     quic: String,
+    metrics: String,
     exchange_api: String,
     exchange_stream: String,
 }
@@ -305,14 +304,30 @@ impl Config {
                 flag: key.flag().into(),
             });
         }
+        let is_overridden = |path: &&str| overrides.iter().any(|given| given.key == *path);
+        let paths = KEYS.iter().map(|key| key.path);
+        let named: BTreeSet<_> = paths.filter(|path| is_overridden(path) || get(&given, path).is_some()).collect();
+        let filed = named.iter().copied().filter(|path| !is_overridden(path)).collect();
+        let ballot = cluster::ballot(&merged, &named, &filed)?;
         let raw: Raw = Value::Table(merged)
             .try_into()
             .map_err(|e: toml::de::Error| ConfigError::Syntax { path: origin.into(), error: e.to_string() })?;
-        let format_held = given.contains_key("format") || overrides.iter().any(|o| o.key == "format");
-        Self::check(raw, base, format_held)
+        let config = Self::check(raw, base, ballot, named)?;
+        config.check_exposure().map(|()| config)
     }
 
-    fn check(raw: Raw, base: &Path, format_held: bool) -> Result<Self, ConfigError> {
+    /// Plain HTTP beyond this machine must be the operator's choice.
+    fn check_exposure(&self) -> Result<(), ConfigError> {
+        if !self.listen_http.ip().is_loopback() && !self.named.contains("tls.http") {
+            return Err(ConfigError::Exposed { address: self.listen_http });
+        }
+        if self.public.site.url.starts_with("https:") && !self.tls_http && self.access.trusted_proxies.is_empty() {
+            return Err(ConfigError::UnknownProxy);
+        }
+        Ok(())
+    }
+
+    fn check(raw: Raw, base: &Path, ballot: Ballot, named: BTreeSet<&'static str>) -> Result<Self, ConfigError> {
         let wrong = |key: &str, value: String, expected: &str| ConfigError::Conflict {
             key: key.into(),
             value,
@@ -351,6 +366,7 @@ impl Config {
             founding: base.join(raw.founding),
             listen_http: address("listen.http", &raw.listen.http)?,
             listen_quic: address("listen.quic", &raw.listen.quic)?,
+            listen_metrics: optional_address("listen.metrics", &raw.listen.metrics)?,
             tls: TlsFiles { ca: base.join(raw.tls.ca), cert: base.join(raw.tls.cert), key: base.join(raw.tls.key) },
             ca_key: (!raw.tls.ca_key.is_empty()).then(|| base.join(raw.tls.ca_key)),
             tls_http: raw.tls.http,
@@ -360,8 +376,6 @@ impl Config {
                 trusted_proxies: access::trusted_proxies(&raw.trusted_proxies)?,
                 connections_per_address: raw.limits.connections_per_address,
                 login_threads: raw.login_threads,
-                refuse_common_passwords: raw.refuse_common_passwords,
-                passkey_origin: access::passkey_origin(&raw.passkey_origin)?,
             },
             exchange_api,
             peers,
@@ -378,16 +392,12 @@ impl Config {
             encryption: raw.encryption.resolve(base),
             scrub_every: Duration::from_secs(raw.scrub_every_s),
             format: raw.format,
-            format_held,
-            currency_decimals: raw.currency_decimals,
-            default_non_runners: raw.default_non_runners,
-            default_firm_delay: raw.default_firm_delay,
-            final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
-            journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
+            format_held: named.contains("format"),
+            named,
+            ballot,
             frontend_threads: raw.frontend_threads.parse().ok(),
             drain: Duration::from_millis(raw.drain_ms),
             drain_delay: Duration::from_millis(raw.drain_delay_ms),
-            forecast: raw.forecast,
             otlp: raw.otlp.check(base)?,
             payments: raw.payments.check(base)?,
             public: site::Public {
@@ -395,7 +405,6 @@ impl Config {
                 registration: raw.registration,
                 mail: raw.mail,
                 identity: raw.identity,
-                privacy: raw.privacy,
             }
             .check(base, raw.payments.stripe_checkout)?,
             ledger_log: raw.log.ledger_log(base),
@@ -407,6 +416,10 @@ impl Config {
 fn address(key: &str, text: &str) -> Result<SocketAddr, ConfigError> {
     let expected = "an IP address and a port, such as 127.0.0.1:8080 or 0.0.0.0:8080".into();
     text.parse().map_err(|_| ConfigError::Conflict { key: key.into(), value: text.into(), expected })
+}
+
+fn optional_address(key: &str, text: &str) -> Result<Option<SocketAddr>, ConfigError> {
+    (!text.is_empty()).then(|| address(key, text)).transpose()
 }
 
 /// The process's environment as text. Only the value of a setting has to be valid UTF-8.
@@ -591,7 +604,8 @@ fn get<'a>(table: &'a Table, path: &str) -> Option<&'a Value> {
 pub fn annotated(decided: &BTreeMap<&str, String>) -> String {
     let mut text = String::from(
         "# A node of a Stakehold cluster. All settings are listed; commented-out ones show their defaults.\n\
-         # Environment variables and flags override this file.\n",
+         # Environment variables and flags override this file. A cluster setting changes once most storage nodes name\n\
+         # the new value and no running one names another; removing it resets nothing.\n",
     );
     let mut table = "";
     // Keys without a table have to come before the first table.
@@ -602,12 +616,15 @@ pub fn annotated(decided: &BTreeMap<&str, String>) -> String {
             text.push_str(&format!("\n[{outer}]\n"));
             table = outer;
         }
-        text.push_str(&format!("# {}. ({}, --{})\n", key.meaning, variable(key.path), key.flag()));
+        text.push_str(&format!("# {}. ({}, --{})\n", key.help(), variable(key.path), key.flag()));
         let quote = !matches!(key.kind, Kind::Integer { .. } | Kind::Boolean);
         let write = |v: &str| if quote { Value::String(v.into()).to_string() } else { v.to_string() };
         match (decided.get(key.path), key.default) {
             (Some(value), _) => text.push_str(&format!("{name} = {}\n", write(value))),
-            (None, default) => text.push_str(&format!("# {name} = {}\n", write(default.unwrap_or("true")))),
+            (None, default) => {
+                let example = if key.kind == Kind::Boolean { "true" } else { "2" };
+                text.push_str(&format!("# {name} = {}\n", write(default.unwrap_or(example))));
+            }
         }
     }
     text.push_str("\n# Overrides of the peer addresses in the founding record.\n[peers]\n# n2 = \"10.0.0.2:9080\"\n");

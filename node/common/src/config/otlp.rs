@@ -6,6 +6,7 @@ use reqwest::Url;
 use serde::Deserialize;
 
 use super::ConfigError;
+use crate::sys::cleartext;
 
 /// The export of traces and logs to an OpenTelemetry collector.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,13 +25,19 @@ pub(super) struct RawOtlp {
     headers_file: String,
     sample_one_in: u64,
     logs: bool,
+    allow_plain: bool,
 }
 
 impl RawOtlp {
     pub fn check(&self, base: &Path) -> Result<Otlp, ConfigError> {
         let endpoint = self.endpoint.trim();
+        let endpoint = (!endpoint.is_empty()).then(|| base_url(endpoint)).transpose()?;
+        if let Some(url) = endpoint.as_ref().filter(|url| !self.allow_plain && cleartext::is_exposed(url)) {
+            let expected = "HTTPS or on loopback, unless `otlp.allow_plain` is set".into();
+            return Err(ConfigError::Conflict { key: "otlp.endpoint".into(), value: url.clone(), expected });
+        }
         Ok(Otlp {
-            endpoint: (!endpoint.is_empty()).then(|| base_url(endpoint)).transpose()?,
+            endpoint,
             headers_file: (!self.headers_file.is_empty()).then(|| base.join(&self.headers_file)),
             sample_one_in: self.sample_one_in,
             logs: self.logs,

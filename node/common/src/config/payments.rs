@@ -1,16 +1,15 @@
 //! The `payments.*` settings.
 
 use std::{
-    net::IpAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use reqwest::Url;
 use serde::Deserialize;
-use stakehold_actors::domain::types::Minor;
 
 use super::ConfigError;
+use crate::sys::cleartext::is_loopback;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Payments {
@@ -20,11 +19,6 @@ pub struct Payments {
     pub generic: Endpoint,
     /// Whether a deposit at Stripe is a Checkout Session.
     pub stripe_checkout: bool,
-    pub approve_above: Minor,
-    pub instant_withdrawals: bool,
-    /// `None` if the configuration does not name it.
-    pub staff_payouts: Option<bool>,
-    pub approve_unplayed: bool,
     /// For one request to a provider.
     pub timeout: Duration,
 }
@@ -43,10 +37,6 @@ pub(super) struct RawPayments {
     pub stripe_checkout: bool,
     generic_url: String,
     generic_secrets_file: String,
-    approve_above: Minor,
-    instant_withdrawals: bool,
-    staff_payouts: Option<bool>,
-    approve_unplayed: bool,
     timeout_ms: u64,
 }
 
@@ -60,17 +50,9 @@ impl RawPayments {
             stripe: endpoint("payments.stripe_url", &self.stripe_url, &self.stripe_secrets_file)?,
             generic: endpoint("payments.generic_url", &self.generic_url, &self.generic_secrets_file)?,
             stripe_checkout: self.stripe_checkout,
-            approve_above: self.approve_above,
-            instant_withdrawals: self.instant_withdrawals,
-            staff_payouts: self.staff_payouts,
-            approve_unplayed: self.approve_unplayed,
             timeout: Duration::from_millis(self.timeout_ms),
         })
     }
-}
-
-pub(super) fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 /// A provider's answers create money, so plain HTTP is allowed only on loopback.

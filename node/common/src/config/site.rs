@@ -1,4 +1,5 @@
-//! The settings for the public: `site.*`, `registration.*`, `mail.*`, `identity.*` and `privacy.*`.
+//! The settings for the public: `site.*`, `registration.*`, `mail.*` and `identity.*`. Those that belong to the
+//! [cluster](super::cluster) are only checked here.
 
 use std::path::{Path, PathBuf};
 
@@ -8,8 +9,9 @@ use stakehold_actors::domain::oversight::person::Gate;
 
 use super::{
     ConfigError,
-    payments::{Endpoint, base_url, is_loopback},
+    payments::{Endpoint, base_url},
 };
+use crate::sys::cleartext::is_loopback;
 
 const LINE_CHARS_MAX: usize = 100;
 
@@ -22,9 +24,8 @@ pub struct Site {
     pub logo_file: PathBuf,
     pub colour: String,
     pub bar_colour: String,
-    pub terms_url: String,
+    terms_url: String,
     pub help_url: String,
-    pub public_markets: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -46,14 +47,9 @@ pub struct Mail {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct Identity {
     /// [Gates](Gate), with commas.
-    pub required_for: String,
+    required_for: String,
     pub provider_url: String,
     pub provider_secrets_file: PathBuf,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct Privacy {
-    pub retention_days: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,7 +58,6 @@ pub struct Public {
     pub registration: Registration,
     pub mail: Mail,
     pub identity: Identity,
-    pub privacy: Privacy,
 }
 
 fn require(holds: bool, key: &str, value: &str, expected: &str) -> Result<(), ConfigError> {
@@ -70,18 +65,18 @@ fn require(holds: bool, key: &str, value: &str, expected: &str) -> Result<(), Co
     if holds { Ok(()) } else { Err(wrong()) }
 }
 
-fn items(list: &str) -> impl Iterator<Item = &str> {
+pub(super) fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(|c: char| c == ',' || c.is_whitespace()).filter(|item| !item.is_empty())
 }
 
-fn gate(word: &str) -> Option<Gate> {
+pub(super) fn gate(word: &str) -> Option<Gate> {
     serde_json::from_value(word.to_lowercase().into()).ok()
 }
 
 impl Public {
     /// Tidies the values, and resolves the paths.
     pub(super) fn check(mut self, base: &Path, stripe_checkout: bool) -> Result<Self, ConfigError> {
-        let Self { site, registration, mail, identity, .. } = &mut self;
+        let Self { site, registration, mail, identity } = &mut self;
         for path in [&mut site.logo_file, &mut mail.password_file, &mut identity.provider_secrets_file] {
             if !path.as_os_str().is_empty() {
                 *path = base.join(&*path);
@@ -133,9 +128,9 @@ impl Public {
         Ok(self)
     }
 
-    /// Each setting as a node that joins inherits it. Files get their full path.
-    pub fn settings(&self) -> [(&'static str, String); 19] {
-        let Self { site, registration, mail, identity, privacy } = self;
+    /// Each local setting as a node that joins inherits it. Files get their full path.
+    pub fn settings(&self) -> [(&'static str, String); 12] {
+        let Self { site, mail, identity, .. } = self;
         let full =
             |path: &PathBuf| std::path::absolute(path).map(|path| path.display().to_string()).unwrap_or_default();
         [
@@ -144,20 +139,13 @@ impl Public {
             ("site.logo_file", full(&site.logo_file)),
             ("site.colour", site.colour.clone()),
             ("site.bar_colour", site.bar_colour.clone()),
-            ("site.terms_url", site.terms_url.clone()),
             ("site.help_url", site.help_url.clone()),
-            ("site.public_markets", site.public_markets.to_string()),
-            ("registration.countries", registration.countries.clone()),
-            ("registration.min_age", registration.min_age.to_string()),
-            ("registration.terms_version", registration.terms_version.clone()),
             ("mail.url", mail.url.clone()),
             ("mail.from", mail.from.clone()),
             ("mail.user", mail.user.clone()),
             ("mail.password_file", full(&mail.password_file)),
-            ("identity.required_for", identity.required_for.clone()),
             ("identity.provider_url", identity.provider_url.clone()),
             ("identity.provider_secrets_file", full(&identity.provider_secrets_file)),
-            ("privacy.retention_days", privacy.retention_days.to_string()),
         ]
     }
 }
@@ -197,10 +185,6 @@ impl Mail {
 }
 
 impl Identity {
-    pub fn gates(&self) -> impl Iterator<Item = Gate> {
-        items(&self.required_for).filter_map(gate)
-    }
-
     pub fn provider(&self) -> Endpoint {
         let url = Some(self.provider_url.clone()).filter(|url| !url.is_empty());
         Endpoint { url, secrets_file: self.provider_secrets_file.clone() }

@@ -166,10 +166,11 @@ fn the_annotated_file_sets_only_the_given_values() {
             _ => format!("{line}\n"),
         })
         .collect();
-    let payments = payments::Payments { staff_payouts: Some(true), ..config.payments.clone() };
+    let named = parse(&uncommented, &[]).unwrap();
+    assert_eq!(named.ballot.uses.text("payments.staff_payouts"), "true");
     assert_eq!(
-        parse(&uncommented, &[]).unwrap(),
-        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, payments, ..config }
+        Config { ballot: config.ballot.clone(), ..named },
+        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, ..config }
     );
 }
 
@@ -190,15 +191,15 @@ fn cors_origins_are_an_array_or_a_list_with_commas() {
 
 #[test]
 fn the_journal_is_kept_for_good_unless_days_are_set() {
-    let days = |text: &str| parse(&format!("node = 1\n{text}"), &[]).unwrap().journal_keep_days;
-    assert_eq!(["", "journal_keep_days = 0", "journal_keep_days = 7"].map(days), [None, None, Some(7)]);
+    let days = |text: &str| parse(&format!("node = 1\n{text}"), &[]).unwrap().ballot.uses.get("journal_keep_days");
+    assert_eq!(["", "journal_keep_days = 0", "journal_keep_days = 7"].map(days), [Some(0), Some(0), Some(7)]);
 }
 
 #[test]
 fn the_exchange_api_has_a_checked_currency_and_an_empty_address_turns_it_off() {
     let with = |key, value| parse("node = 1\nlisten.exchange_api = \"127.0.0.1:8441\"", &[(key, value)]);
-    assert_eq!(with("currency", "eur").unwrap().exchange_api.currency, "EUR");
-    assert!(with("currency", "€").unwrap_err().contains("three letters"));
+    assert_eq!(with("currency", "eur").unwrap().ballot.uses.text("currency"), "EUR");
+    assert!(with("currency", "€").unwrap_err().contains("ISO 4217"));
     assert!(!with("listen.exchange_api", "").unwrap().exchange_api.is_on());
     assert!(with("listen.exchange_stream", "9441").unwrap_err().contains("an IP address and a port"));
 }
@@ -206,8 +207,8 @@ fn the_exchange_api_has_a_checked_currency_and_an_empty_address_turns_it_off() {
 #[test]
 fn a_file_that_names_no_policy_gets_the_safe_ones() {
     let config = Config::parse("node = 1", "file", Path::new("."), &[]).unwrap();
-    assert_eq!(config.default_non_runners, NonRunners::Covered);
-    assert!(config.default_firm_delay && config.access.refuse_common_passwords && config.payments.approve_unplayed);
+    let names = ["default_non_runners", "default_firm_delay", "refuse_common_passwords", "payments.approve_unplayed"];
+    assert_eq!(names.map(|name| config.ballot.uses.text(name)), ["COVERED", "true", "true", "true"]);
     assert_eq!((config.limits.account_work_ms, config.limits.resting_orders), (50, 10_000));
-    assert_eq!(config.payments.staff_payouts, None);
+    assert!(config.ballot.names.is_empty(), "{:?}", config.ballot.names);
 }

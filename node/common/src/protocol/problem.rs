@@ -90,6 +90,7 @@ impl Problem {
             | Refusal::MarketDecided
             | Refusal::NoStartTime
             | Refusal::MatchBegun
+            | Refusal::RelatedMarketChanged
             | Refusal::ScoreConflict
             | Refusal::NotAMatch
             | Refusal::OtherTeams

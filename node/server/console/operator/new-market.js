@@ -54,7 +54,7 @@ function parseRunners(text) {
 
 function marketFields() {
   const [name, runners] = [nameInput("Winner"), h("textarea", { rows: 4 })];
-  const [winners, commission, delay] = ["1", "5", "0"].map(decimalInput);
+  const [winners, commission, delay] = ["1", "5", "5"].map(decimalInput);
   const time = h("input", { type: "datetime-local" });
   const policy = select([
     ["", "The cluster's default"], ["COVERED", "Covered by margin"],

@@ -28,9 +28,9 @@ pub(super) struct Backup {
 
 impl BackupSource for Backup {
     fn pull(&self, request: Bytes) -> BoxFuture<'static, Result<Bytes, ApiError>> {
-        let host = self.kernel.host.clone();
+        let exchange = self.kernel.exchange.clone();
         let unknown = |_| ApiError::Invalid("The body is no request that this node's version knows.".into());
-        hop::call(async move { host.serve_backup(&request).await.map_err(unknown) })
+        hop::call(async move { exchange.serve_backup(&request).await.map_err(unknown) })
     }
 
     fn report(&self, restorable_at: Option<u64>) -> BoxFuture<'static, Result<(), ApiError>> {

@@ -20,7 +20,7 @@ use stakehold_actors::{
         sportsbook::HouseTotals,
         types::MarketId,
     },
-    shell::{Exchange, FeedEvent, bet_delay},
+    shell::{Applied, Exchange, FeedEvent, bet_delay, settings::Electorate},
 };
 use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topology::Topology};
 
@@ -129,6 +129,18 @@ impl Backend for Gateway {
 
     fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
         self.0.integrity_counts()
+    }
+
+    fn settings(&self) -> Option<Arc<Applied>> {
+        Some(self.0.settings())
+    }
+
+    fn has_unwatched_staff(&self) -> bool {
+        self.0.has_unwatched_staff()
+    }
+
+    fn electorate(&self) -> Electorate {
+        self.0.electorate()
     }
 
     fn ticket_key(&self) -> Option<[u8; 32]> {

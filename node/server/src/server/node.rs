@@ -39,7 +39,6 @@ use crate::{
         key_source,
         pki::{self, Credentials, PkiError},
     },
-    protocol::json::payments::ClusterCurrency,
     server::{
         admission::{self, Admission},
         backup::Backup,
@@ -80,7 +79,7 @@ pub enum StartError {
     #[error("TLS for HTTP cannot be set up: {0}.")]
     Tls(String),
     #[error("The address {address} cannot be used ({error}); set `{setting}` to a free address of this machine.")]
-    ExchangeBind { setting: &'static str, address: SocketAddr, error: std::io::Error },
+    Bind { setting: &'static str, address: SocketAddr, error: std::io::Error },
     #[error(
         "{cert} and {key} are not a PEM certificate and its key; check `tls.exchange_cert` and `tls.exchange_key`."
     )]
@@ -155,6 +154,7 @@ impl Node {
         let http =
             listener.local_addr().map_err(|error| StartError::HttpBind { address: config.listen_http, error })?;
         let exchange_ports = exchange_ports::open(&config).await.map_err(|error| prefer_lock_error(&config, error))?;
+        let metrics_port = listen_for_metrics(&config).await.map_err(|error| prefer_lock_error(&config, error))?;
         let mesh_config = MeshConfig {
             node: config.node,
             cluster: founding.cluster,
@@ -196,17 +196,9 @@ impl Node {
         };
         let found = data.standing() == Standing::Founding;
         let limits = ExchangeLimits {
-            final_after_ms: config.final_after_ms,
-            journal_keep_ms: config.journal_keep_days.map(|days| days.saturating_mul(24 * 3_600_000)),
-            default_non_runners: config.default_non_runners,
-            default_firm_delay: config.default_firm_delay,
-            payments: providers.as_ref().map(|providers| providers.terms),
-            staff_payouts: payments::staff_terms(&config),
-            staff_payouts_by_default: config.payments.staff_payouts.is_none(),
-            approve_unplayed: config.payments.approve_unplayed,
             account_work_ms: config.limits.account_work_ms,
             resting_orders: config.limits.resting_orders,
-            erase_after_ms: Some(config.public.privacy.retention_days * 24 * 3_600_000).filter(|ms| *ms > 0),
+            ballot: Some(Arc::new(cluster::ballot(&config, &founding))),
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
@@ -249,21 +241,19 @@ impl Node {
         api.allow_origins(config.cors_origins.clone());
         api.use_access(config.access.clone());
         api.use_site(site);
+        let exchange = kernel.exchange.clone();
+        tokio::spawn(
+            stop.clone().run_until_cancelled_owned(api.clone().send_notices(move || exchange.waiting_notices())),
+        );
         api.limit_work(config.limits.account_work_ms);
-        let currency =
-            ClusterCurrency { currency: config.exchange_api.currency.clone(), decimals: config.currency_decimals };
-        api.currency.get_or_init(|| currency.clone());
         api.announce_http3(quic.port());
         let membership = cluster::membership(&config, &cluster)?;
         api.membership.get_or_init(|| membership);
-        super::forecast::start(&kernel, &api, config.forecast);
+        super::forecast::start(&kernel, &api);
         api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
         ledger_log::start(log_settings, &kernel.exchange, founding.cells, &api)
             .map_err(|error| StartError::LedgerLog(format!("The ledger log's thread cannot be started: {error}.")))?;
-        let staff_payouts = *api.staff_payouts.get_or_init(|| config.payments.staff_payouts != Some(false));
-        if providers.is_some() || staff_payouts {
-            payments::measure(&kernel.exchange, &api);
-        }
+        payments::measure(&kernel.exchange, &api);
         if let Some(providers) = providers {
             payments::start(providers, &kernel.exchange, &api);
         }
@@ -286,7 +276,8 @@ impl Node {
             tokio::spawn(http::http3::serve(api.clone(), mesh.accept_http3())),
             tokio::spawn(quic::serve(api.clone(), mesh.accept_clients())),
         ];
-        front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
+        front.extend(metrics_port.map(|listener| tokio::spawn(http::metrics::serve(listener, api.clone()))));
+        front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api))));
         tokio::spawn(settle(kernel.clone(), data, founding.base));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
         Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads, permit_granted, exporter })
@@ -417,6 +408,7 @@ pub(super) fn host_config(config: &Config, founding: &FoundingRecord, keys: Keyr
     host.segment_bytes = config.wal.segment_bytes;
     host.reserve_bytes = config.wal.reserve_bytes;
     host.scrub_every = config.scrub_every;
+    host.renew_log_every = Some(Duration::from_secs(config.snapshot.every_s));
     host.heartbeat = Duration::from_millis(config.raft.heartbeat_ms);
     host.election =
         (Duration::from_millis(config.raft.election_min_ms), Duration::from_millis(config.raft.election_max_ms));
@@ -454,6 +446,12 @@ async fn listen(address: SocketAddr) -> Result<TcpListener, StartError> {
         std::io::ErrorKind::AddrInUse => StartError::HttpTaken { address },
         _ => StartError::HttpBind { address, error },
     })
+}
+
+async fn listen_for_metrics(config: &Config) -> Result<Option<TcpListener>, StartError> {
+    let Some(address) = config.listen_metrics else { return Ok(None) };
+    let failed = |error| StartError::Bind { setting: "listen.metrics", address, error };
+    TcpListener::bind(address).await.map(Some).map_err(failed)
 }
 
 fn http_tls(credentials: &Credentials) -> Result<Arc<rustls::ServerConfig>, StartError> {

@@ -86,7 +86,7 @@ pub(crate) struct RunArgs {
     /// Do not tell the cluster the last restorable point. Use it for a second copy, which would hide the first's age.
     #[arg(long)]
     no_report: bool,
-    /// Write a backup without a key, although the cluster encrypts its data.
+    /// Write a backup without a key, although it goes to S3 or the cluster encrypts its data.
     #[arg(long, conflicts_with_all = ["key_file", "key_command"])]
     unencrypted: bool,
     /// URL of a node; repeat it for failover. Defaults to STAKEHOLD_URL, then to the local `dev` cluster.
@@ -145,6 +145,11 @@ async fn run_shipper(args: RunArgs) -> Result<(), String> {
     let mut config = ShipperConfig::default();
     (config.interval, config.base_every) = (args.interval, args.base_every);
     config.keys = args.store.keys().await?;
+    if args.store.is_remote() && config.keys.current().is_none() && !args.unencrypted {
+        return Err(
+            "A backup holds second factors and signing secrets; for S3 give --key-file, or --unencrypted.".into()
+        );
+    }
     let options = ShipOptions { config, reports: !args.no_report, is_once: args.once, allows_plain: args.unencrypted };
     let shipped = tokio::select! {
         shipped = ship(&targets, args.store.open(true)?, options) => shipped,

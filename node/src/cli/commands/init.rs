@@ -111,7 +111,7 @@ pub struct InitArgs {
     /// four on each node. Give more if the cluster is to grow.
     #[arg(long, default_value_t = CELLS, hide_default_value = true)]
     pub cells: u16,
-    /// Serve the HTTP API with TLS.
+    /// Serve the HTTP API with TLS. This is the default unless --listen is on loopback.
     #[arg(long)]
     pub tls: bool,
     /// Print the result as JSON, including the operator's token.
@@ -169,7 +169,7 @@ impl Args for CellsGiven {
     }
 }
 
-// Further flags. `InitArgs` is public and cannot gain fields.
+// The flags that `dev` leaves at their defaults.
 #[derive(Debug, Default, Args)]
 pub(crate) struct InitOptions {
     /// Number of Raft groups that the cells share; they split when the cluster grows, or for even shares. The default
@@ -184,6 +184,12 @@ pub(crate) struct InitOptions {
     /// The ISO 4217 code of the currency. Amounts have its decimals. [default: GBP]
     #[arg(long, value_name = "CODE", value_parser = currency, conflicts_with = "renew")]
     pub currency: Option<Currency>,
+    /// Decimal places of amounts, for a currency that ISO 4217 lacks.
+    #[arg(long, value_name = "N", value_parser = decimals, requires = "currency")]
+    pub currency_decimals: Option<Decimals>,
+    /// Serve the HTTP API without TLS beyond loopback, as behind a proxy on a private network.
+    #[arg(long, conflicts_with_all = ["renew", "tls"])]
+    pub no_tls: bool,
     /// Encrypt the data on disk with a new key, which is written to encryption.keys.
     #[arg(long, conflicts_with = "renew")]
     pub encrypt: bool,
@@ -208,9 +214,24 @@ pub(crate) struct InitOptions {
 }
 
 impl InitOptions {
-    pub(super) fn decimals(&self) -> Decimals {
-        self.currency.map_or(Decimals::TWO, Decimals::of)
+    /// The currency that the flags name, with its decimals.
+    pub(super) fn money(&self) -> Result<Option<(Currency, Decimals)>, String> {
+        let Some(currency) = self.currency else { return Ok(None) };
+        let decimals = self.currency_decimals.or(Decimals::standard(currency)).ok_or_else(|| {
+            format!(
+                "--currency: ISO 4217 has no {currency}; give a code such as EUR or JPY, or add --currency-decimals."
+            )
+        })?;
+        Ok(Some((currency, decimals)))
     }
+
+    fn has_tls(&self, args: &InitArgs) -> bool {
+        args.tls || !args.listen.is_loopback() && !self.no_tls
+    }
+}
+
+fn decimals(text: &str) -> Result<Decimals, &'static str> {
+    text.trim().parse().ok().and_then(Decimals::new).ok_or("choose from 0 to 4")
 }
 
 fn nodes(text: &str) -> Result<u16, String> {
@@ -289,6 +310,7 @@ pub(super) fn check(args: &InitArgs, options: &InitOptions) -> Result<(Cells, Op
         ));
     }
     options.log_key.as_deref().map(|file| SigningKey::read(file, KeyKind::Log)).transpose()?;
+    options.money()?;
     check_families(args)?;
     match files::is_unused(dir) {
         Ok(false) => Err(format!(
@@ -310,7 +332,7 @@ pub(super) fn make(
     let (cells, groups) = check(args, options)?;
     let cluster = ClusterId(u128::from(entropy.next_u64()) << 64 | u128::from(entropy.next_u64()));
     let operator_token = new_token(Principal::Operator, entropy);
-    let mut members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
+    let mut members: Vec<Member> = (1..=args.nodes).map(|n| member(args, options, n)).collect();
     members.iter_mut().zip(options.zones.iter().cycle()).for_each(|(member, zone)| member.zone.clone_from(zone));
     let base = Founding {
         format: format_for(groups),
@@ -412,10 +434,10 @@ pub(super) fn bracketed(host: &str) -> String {
     if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_string() }
 }
 
-fn member(args: &InitArgs, n: u16) -> Member {
+fn member(args: &InitArgs, options: &InitOptions, n: u16) -> Member {
     let host = bracketed(&numbered(&args.host, n));
     let (http, quic) = ports(args, n);
-    let scheme = if args.tls { "https" } else { "http" };
+    let scheme = if options.has_tls(args) { "https" } else { "http" };
     Member {
         id: NodeId(n),
         quic: format!("{host}:{quic}"),
@@ -433,16 +455,17 @@ fn settings(args: &InitArgs, options: &InitOptions, n: u16) -> BTreeMap<&'static
     let listen = bracketed(&args.listen.to_string());
     let mut settings = BTreeMap::from([
         ("node", n.to_string()),
-        ("currency_decimals", options.decimals().places().to_string()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);
     let step = http - args.http_port;
-    settings.extend(options.currency.map(|currency| ("currency", currency.to_string())));
+    if let Ok(Some((currency, decimals))) = options.money() {
+        settings.extend([("currency", currency.to_string()), ("currency_decimals", decimals.places().to_string())]);
+    }
     settings
         .extend(options.exchange.given().map(|(_, setting, first)| (setting, format!("{listen}:{}", first + step))));
-    if args.tls {
-        settings.insert("tls.http", "true".into());
+    if options.has_tls(args) || options.no_tls {
+        settings.insert("tls.http", options.has_tls(args).to_string());
     }
     settings
 }

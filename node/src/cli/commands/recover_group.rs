@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, io, path::PathBuf};
 
 use clap::Args;
 use stakehold_actors::{
-    domain::{cell::Cell, format, money::payments::Currency},
-    shell::{Hold, kernel::machines, recovery},
+    domain::{cell::Cell, format},
+    shell::{Hold, kernel::machines, recovery, settings::Electorate},
 };
 use stakehold_raft::{
     CellId,
@@ -24,6 +24,8 @@ use crate::{
     server::{logging::print_error, seed},
 };
 
+const DIFFERENT_CURRENCIES: &str = "These nodes differ on the currency; give the right one with --currency.";
+
 /// Write a new cluster from the surviving nodes, when a Raft group has lost its majority for good.
 ///
 /// Stop all nodes, and copy the directory of every storage node that has data to this machine. The command compares
@@ -39,7 +41,7 @@ Example:
     mut_arg("dir", |dir| dir.help("Output directory. Must be missing or empty")),
     mut_arg("cells", |cells| cells.hide(true)),
     mut_arg("renew", |renew| renew.hide(true)),
-    mut_arg("currency", |flag| flag.help("The cluster's currency [default: that of the first node]")),
+    mut_arg("currency", |flag| flag.help("The currency, if the nodes are from before format 13 and differ on it")),
     mut_arg("no_log", |flag| flag.hide(true)),
     mut_arg("log_key", |flag| flag.help("The key of the ledger log [default: that of the first node]")),
     mut_arg("log_origin", |flag| flag.help("Sign the ledger log with a new key of this name instead"))
@@ -59,7 +61,6 @@ pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
     let RecoverGroupArgs { survivors: paths, yes, cluster: InitCommand { args: mut layout, mut options, .. } } = args;
     let nodes = load(paths)?;
     let (config, founding) = &nodes[0];
-    options.currency = options.currency.or(Currency::new(&config.exchange_api.currency));
     if options.log_key.is_none() && options.log_origin.is_none() {
         options.log_key = nodes.iter().find_map(|(config, _)| config.ledger_log.key.clone().filter(|key| key.exists()));
     }
@@ -87,6 +88,10 @@ pub(crate) async fn run(args: RecoverGroupArgs) -> Result<(), String> {
     let stamps = doubtful.iter().filter(|group| group.group != CellId::META).map(|group| group.stamp);
     let at = stamps.min().or(groups.iter().map(|group| group.stamp).max()).unwrap_or_default();
     let hold = Hold { cluster: founding.cluster.to_string(), at };
+    let ballots = nodes.iter().map(|(config, _)| (config.node, config.ballot.clone())).collect();
+    let used =
+        || Electorate { ballots, ..Electorate::default() }.inherit().map_err(|_| DIFFERENT_CURRENCIES.to_owned());
+    successor::keep_settings(&mut cut, None, &mut options, used)?;
     let prepared = successor::prepare(&mut cut, None, &hold).map_err(|why| refusal(&why))?;
     if nodes.iter().any(|(config, _)| config.payments.generic.url.is_some() || config.payments.stripe.url.is_some()) {
         recovery::expect_provider(&mut cut);

@@ -6,7 +6,11 @@ pub(super) mod successor;
 use std::collections::BTreeSet;
 
 use clap::Args;
-use stakehold_actors::shell::{Hold, recovery::LaterActs};
+use stakehold_actors::shell::{
+    Hold,
+    recovery::{self, LaterActs},
+    settings::InForce,
+};
 use stakehold_raft::{
     backup::{self, BackupError, Catalog, Restored},
     seal::SealError,
@@ -42,7 +46,7 @@ Examples:
     mut_arg("dir", |dir| dir.help("Output directory. Must be missing or empty")),
     mut_arg("cells", |cells| cells.hide(true)),
     mut_arg("renew", |renew| renew.hide(true)),
-    mut_arg("currency", |flag| flag.help("The old cluster's currency, which a backup does not hold [default: GBP]")),
+    mut_arg("currency", |flag| flag.help("The old cluster's currency, for a backup from before format 13")),
     mut_arg("no_log", |flag| flag.hide(true)),
     mut_arg("log_key", |flag| flag.help("The old cluster's log.key, with which the ledger log continues")),
     mut_arg("log_origin", |flag| flag.help("Sign the ledger log with a new key of this name instead"))
@@ -94,8 +98,10 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     }
     let hold = Hold { cluster: cluster_of(&catalog).to_string(), at };
     let later = later.missing_from(&cut);
+    successor::keep_settings(&mut cut, latest.as_ref(), &mut options, || Ok(InForce::default()))?;
     let prepared = successor::prepare(&mut cut, latest, &hold)
         .map_err(|why| format!("The restored cells are inconsistent ({why}); try an earlier --at."))?;
+    recovery::hold_lost_withdrawals(&mut cut, catalog.cells(), &later);
     let seen_until = catalog.periods().last().filter(|_| later_failure.is_none()).map_or(at, |period| period.to);
     let report = Report { hold, prepared, later, seen_until };
     successor::write((&layout, &options), &cut, &catalog, &report, |error| store.explain(error)).await

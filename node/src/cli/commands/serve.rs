@@ -77,7 +77,7 @@ impl Args for Settings {
                     .long(key.flag())
                     .value_name("VALUE")
                     .help_heading("Settings")
-                    .help(format!("{}{default} [{variable}]", key.meaning)),
+                    .help(format!("{}{default} [{variable}]", key.help())),
             );
         }
         command

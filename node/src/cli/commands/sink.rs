@@ -12,6 +12,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use rskafka::client::{Credentials, SaslConfig};
 use tracing::level_filters::LevelFilter;
 
+use crate::sys::cleartext;
 use crate::{
     client::{Target, target::data_dir, tls},
     config::{Log, LogFormat, is_host_port},
@@ -94,8 +95,8 @@ pub async fn run(SinkCommand::Kafka(args): &SinkCommand) -> Result<(), String> {
     let level = format!("rskafka=off,stakehold={}", args.log_level);
     logging::start(&Log { format: LogFormat::Text, level }).map_err(|error| error.to_string())?;
     let (tls, sasl) = (tls_config(args)?, sasl_config(args, env::var(PASSWORD_VARIABLE).ok())?);
-    if args.sasl == Some(Mechanism::Plain) && tls.is_none() {
-        tracing::warn!("SASL PLAIN without --tls sends the password unencrypted");
+    for broker in args.brokers.iter().filter(|_| tls.is_none()) {
+        cleartext::require_private(&format!("kafka://{broker}"), "every bet and payment")?;
     }
     let destination = Destination { brokers: args.brokers.clone(), topic: args.topic.clone(), tls, sasl };
     let urls = args.target.iter().map(|url| Some(url.as_str())).chain(args.target.is_empty().then_some(None));

@@ -131,7 +131,7 @@ impl Run {
             let Some(node) = self.nodes.get(&node) else { continue };
             let (Some(life), Some(kernel)) = (&node.life, node.kernel().cloned()) else { continue };
             // The caller may have given up.
-            life.spawn(|_| async move { drop(reply.send(kernel.host.serve_backup(&request).await)) });
+            life.spawn(|_| async move { drop(reply.send(kernel.exchange.serve_backup(&request).await)) });
         }
         match &shipping.task {
             Some(task) if task.is_finished() => {

@@ -131,7 +131,7 @@ impl fmt::Display for PaymentNumber {
 /// Orders the payments of all cells: the time of creation, and the number.
 pub type PaymentKey = (Stamp, PaymentNumber);
 
-/// A node's settings for new payments. Those of the cell's leader apply.
+/// The cluster's settings for new payments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
     pub deposits: Provider,
@@ -143,7 +143,7 @@ pub struct Terms {
     pub instant_withdrawals: bool,
 }
 
-/// A node's settings for withdrawals that staff pay. See [`Terms`].
+/// The cluster's settings for withdrawals that staff pay. See [`Terms`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StaffTerms {
     pub currency: Currency,

@@ -108,6 +108,7 @@ impl Approval {
     /// The name of the service key that the command would make.
     pub fn key_name(&self) -> Option<&str> {
         let Command::Admin(command) = &self.command else { return None };
+        let command = if let AdminCommand::AddCountedKey(key, _) = &**command { key } else { command };
         if let AdminCommand::AddServiceKey { name, .. } = &**command { Some(name) } else { None }
     }
 

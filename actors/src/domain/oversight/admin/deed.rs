@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{AdminCommand, Policy, StaffId};
+use super::{PAYOUT_REST_S, Safeguards};
 use crate::domain::{
     command::Command,
     format,
@@ -181,13 +182,17 @@ impl Deed {
                 Self::new("set_standing").about(Holder::Account(*account)).with(standing.name().into())
             }
             AdminCommand::ReleaseHold { account } => Self::new("release_hold").about(Holder::Account(*account)),
-            AdminCommand::SetPolicy(Policy { four_eyes, payment_threshold, market_threshold, rest_s }) => {
-                let state = if *four_eyes { "on" } else { "off" };
-                let [payment_threshold, market_threshold] = [payment_threshold, market_threshold].map(money);
-                Self::new("set_policy").with(format!(
-                    "four eyes {state}, payments above {payment_threshold}, markets above {market_threshold}, \
-                     winnings rest {rest_s} s"
-                ))
+            AdminCommand::SetPolicy(policy) => Self::of_policy(policy, Safeguards::default(), money),
+            AdminCommand::SetRules(policy, safeguards) => Self::of_policy(policy, *safeguards, money),
+            AdminCommand::AddCountedKey(key, threshold) => {
+                let deed = Self::of_admin(key, money);
+                let threshold = threshold.map(|amount| format!(", daily threshold {}", money(&amount)));
+                Self { detail: deed.detail + &threshold.unwrap_or_default(), ..deed }
+            }
+            AdminCommand::Claim(_) | AdminCommand::Allow(..) => Self::new("count"),
+            AdminCommand::DismissNews { market } => Self { market: Some(*market), ..Self::new("dismiss_news") },
+            AdminCommand::DismissLostWithdrawal { account, reference } => {
+                Self::new("dismiss_lost_withdrawal").about(Holder::Account(*account)).with(reference.to_string())
             }
             AdminCommand::ReviewCase { case, review } => {
                 Self::new(if review.confirms { "confirm_case" } else { "dismiss_case" }).with(format!("case {case}"))
@@ -207,6 +212,24 @@ impl Deed {
             AdminCommand::FeedHeartbeat { .. } => Self::new("feed_heartbeat"),
             AdminCommand::Note(deed) => deed.clone(),
         }
+    }
+
+    fn of_policy(policy: &Policy, safeguards: Safeguards, money: fn(&Minor) -> String) -> Self {
+        let state = if policy.four_eyes {
+            "on"
+        } else if safeguards.binds_staff {
+            "for staff"
+        } else {
+            "off"
+        };
+        let [payments, markets] = [&policy.payment_threshold, &policy.market_threshold].map(money);
+        let rest = match policy.rest_s {
+            0 if safeguards.rests_payouts => format!("{PAYOUT_REST_S} s before a payout"),
+            seconds => format!("{seconds} s"),
+        };
+        Self::new("set_policy").with(format!(
+            "four eyes {state}, payments above {payments}, markets above {markets}, winnings rest {rest}"
+        ))
     }
 
     fn of_sportsbook(command: &BookCommand, money: fn(&Minor) -> String) -> Option<Self> {

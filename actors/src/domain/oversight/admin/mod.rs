@@ -14,6 +14,7 @@ mod act;
 mod approval;
 mod deed;
 mod restrictions;
+mod safeguards;
 mod service_keys;
 mod solo;
 mod staff;
@@ -27,10 +28,12 @@ pub use self::{
     act::{ACTS_KEPT, Act, ActKey, ActOutcome, ActQuery, REASON_CHARS_MAX, validate_reason},
     approval::{APPROVAL_MS, Approval, ApprovalId, Policy, UNOPPOSED_MS},
     deed::Deed,
-    restrictions::{HOLD_MS, Standing},
+    restrictions::{Direction, HOLD_MS, Standing},
+    safeguards::{Allowance, Claim, PAYOUT_REST_S, Safeguards},
+    solo::Movement,
     staff::{Actor, Role, Roles, STAFF_MAX, Staff, StaffId},
 };
-pub(in crate::domain) use self::{restrictions::Direction, solo::Movement, state::AdminState};
+pub(in crate::domain) use self::{safeguards::Tallies, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
     corrections::{Corrected, Correction, CorrectionId, Debt, Preview},
@@ -42,7 +45,7 @@ use crate::domain::{
     containers::paging::Paged,
     format,
     sportsbook::TicketId,
-    types::{AccountId, MarketId, Minor, Refusal},
+    types::{AccountId, MarketId, Minor, Reference, Refusal},
 };
 
 /// The cell that holds the staff and the policy.
@@ -129,6 +132,22 @@ pub enum AdminCommand {
         gates: Option<Gates>,
         check: Option<u32>,
     },
+    /// As `SetPolicy`, which leaves the safeguards as they are.
+    SetRules(Policy, Safeguards),
+    /// As `AddServiceKey`, which it holds. The key's acts add up over all cells, to this or else to the policy's thresholds.
+    AddCountedKey(Box<Self>, Option<Minor>),
+    /// This and the next are not recorded as acts.
+    Claim(Claim),
+    Allow(Claim, Allowance),
+    /// Lets a market open in spite of a non-runner or a result in a related one.
+    DismissNews {
+        market: MarketId,
+    },
+    /// Says that a withdrawal which a restore has lost is not to be booked.
+    DismissLostWithdrawal {
+        account: AccountId,
+        reference: Reference,
+    },
 }
 
 impl AdminCommand {
@@ -136,9 +155,12 @@ impl AdminCommand {
         match self {
             Self::Reset { holder, .. } => holder.cell(cells),
             Self::ReopenLog { cell, .. } | Self::FeedHeartbeat { cell, .. } => *cell,
-            Self::SetStanding { account, .. } | Self::ReleaseHold { account } | Self::SetIdentity { account, .. } => {
-                cells.cell_of(kind::ACCOUNT, account.0)
-            }
+            Self::Allow(claim, _) => claim.cell,
+            Self::DismissNews { market } => CellId(market.cell().unwrap_or(u16::MAX)),
+            Self::SetStanding { account, .. }
+            | Self::ReleaseHold { account }
+            | Self::SetIdentity { account, .. }
+            | Self::DismissLostWithdrawal { account, .. } => cells.cell_of(kind::ACCOUNT, account.0),
             Self::ReviewCase { case, .. } => case.cell(),
             Self::AddStaff { .. }
             | Self::SetRoles { .. }
@@ -146,6 +168,9 @@ impl AdminCommand {
             | Self::AddServiceKey { .. }
             | Self::RevokeServiceKey { .. }
             | Self::SetPolicy(_)
+            | Self::SetRules(..)
+            | Self::AddCountedKey(..)
+            | Self::Claim(_)
             | Self::Note(_) => HOME,
         }
     }
@@ -160,14 +185,17 @@ impl AdminCommand {
             | Self::ReopenLog { .. }
             | Self::AddServiceKey { .. }
             | Self::RevokeServiceKey { .. }
+            | Self::AddCountedKey(..)
+            | Self::SetRules(..)
             | Self::SetPolicy(_) => Some(Role::Admin),
-            Self::FeedHeartbeat { .. } => Some(Role::Trader),
+            Self::FeedHeartbeat { .. } | Self::DismissNews { .. } => Some(Role::Trader),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
             Self::SetStanding { .. }
             | Self::ReleaseHold { .. }
             | Self::ReviewCase { .. }
+            | Self::DismissLostWithdrawal { .. }
             | Self::SetIdentity { .. } => Some(Role::Risk),
-            Self::Note(_) => None,
+            Self::Note(_) | Self::Claim(_) | Self::Allow(..) => None,
         }
     }
 
@@ -178,6 +206,9 @@ impl AdminCommand {
                 format::SERVICE_KEYS
             }
             Self::SetIdentity { .. } => format::PEOPLE,
+            Self::SetRules(..) | Self::AddCountedKey(..) | Self::Claim(_) | Self::Allow(..) => format::STAFF_SAFEGUARDS,
+            Self::DismissNews { .. } => format::KNOWN_OUTCOMES,
+            Self::DismissLostWithdrawal { .. } => format::PAID_ONCE,
             _ => format::ADMIN,
         }
     }
@@ -253,6 +284,9 @@ pub enum AdminQuery {
     Corrections(Vec<CorrectionId>),
     Debts,
     UnpaidWithdrawals,
+    Rules,
+    KeyThresholds,
+    LostWithdrawals,
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -285,6 +319,12 @@ pub enum AdminOutcome {
     Debts(Vec<Debt>),
     /// Whether the cell has any, or `None` if its format does not say.
     UnpaidWithdrawals(Option<bool>),
+    /// Without safeguards if the cell's format has none.
+    Rules(Policy, Option<Safeguards>),
+    /// For [`AdminCommand::Claim`].
+    Allowance(Allowance),
+    KeyThresholds(Vec<(StaffId, Minor)>),
+    LostWithdrawals(Vec<(AccountId, Reference, Minor)>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -47,7 +47,7 @@ impl Standing {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) enum Direction {
+pub enum Direction {
     Deposit,
     Withdrawal,
 }

@@ -11,10 +11,19 @@ use super::{
 use crate::domain::types::{MarketId, Minor};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) enum Movement {
+pub enum Movement {
     Payment(Direction),
     /// Several acts on one market put the same money at stake, so only the largest counts.
     Market(MarketId),
+}
+
+impl Movement {
+    pub(super) fn adds_to(self, earlier: Self) -> bool {
+        match self {
+            Self::Payment(_) => earlier == self,
+            Self::Market(_) => matches!(earlier, Self::Market(_)) && earlier != self,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -32,12 +41,8 @@ pub(in crate::domain) struct SoloTotals(Vec<Entry>);
 impl SoloTotals {
     /// The sum to which a further such movement adds: payments in the same direction, or the other markets.
     pub fn before(&self, now: Stamp, staff: StaffId, movement: Movement) -> Minor {
-        let adds_up = |earlier: Movement| match movement {
-            Movement::Payment(_) => earlier == movement,
-            Movement::Market(_) => matches!(earlier, Movement::Market(_)) && earlier != movement,
-        };
         let own = self.0.iter().filter(|entry| entry.staff == staff && is_recent(entry.hour, now));
-        own.filter(|entry| adds_up(entry.movement)).map(|entry| entry.amount).sum()
+        own.filter(|entry| movement.adds_to(entry.movement)).map(|entry| entry.amount).sum()
     }
 
     pub fn count(&mut self, now: Stamp, staff: StaffId, movement: Movement, amount: Minor) {

@@ -8,8 +8,8 @@ use stakehold_raft::{
 };
 
 use super::{
-    Actor, Direction, Policy, Staff, StaffId, Standing, act::Acts, approval::Approvals, restrictions::Restrictions,
-    service_keys::Heartbeats, solo::SoloTotals,
+    Actor, Direction, PAYOUT_REST_S, Policy, Safeguards, Staff, StaffId, Standing, Tallies, act::Acts,
+    approval::Approvals, restrictions::Restrictions, service_keys::Heartbeats, solo::SoloTotals,
 };
 use crate::domain::{
     containers::buckets::Buckets,
@@ -39,11 +39,26 @@ pub(in crate::domain) struct AdminState {
     pub feeders: Buckets<EventId, Vec<StaffId>>,
     pub people: People,
     pub corrections: Arc<Corrections>,
+    /// This and the following are from format 13, and a snapshot has them at its end.
+    pub safeguards: Safeguards,
+    pub tallies: Arc<Tallies>,
+    /// The last timeout of each feed that has not disarmed its heartbeat.
+    pub feed_timeouts: BTreeMap<StaffId, u64>,
 }
 
 impl AdminState {
     pub fn standing(&self, account: AccountId) -> Standing {
         self.accounts.get(&account).map_or(Standing::Active, |restrictions| restrictions.standing)
+    }
+
+    /// Whether four eyes apply to what this actor does.
+    pub fn binds(&self, actor: Actor) -> bool {
+        self.policy.four_eyes || self.safeguards.binds_staff && matches!(actor, Actor::Staff(_))
+    }
+
+    /// The seconds for which winnings rest before a provider or staff pay them.
+    pub fn payout_rest_s(&self) -> u32 {
+        if self.policy.rest_s == 0 && self.safeguards.rests_payouts { PAYOUT_REST_S } else { self.policy.rest_s }
     }
 
     pub fn held_until(&self, account: AccountId) -> Stamp {
@@ -107,6 +122,7 @@ impl AdminState {
             feeders,
             people,
             corrections,
+            ..Self::default()
         })
     }
 }

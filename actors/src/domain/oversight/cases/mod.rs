@@ -44,10 +44,12 @@ pub enum Rule {
     Traffic,
     /// The learned score.
     Anomaly,
-    /// The provider has taken money back. The exchange opens such cases itself, as it does those of the next rule.
+    /// The provider has taken money back. The exchange opens such cases itself, as it does those of the next rules.
     Chargeback,
     /// The exchange and the provider disagree about a payment.
     Payment,
+    /// The account may belong to a person who is excluded or timed out.
+    Exclusion,
 }
 
 impl Rule {
@@ -79,6 +81,7 @@ impl Rule {
             Self::Anomaly => "anomaly",
             Self::Chargeback => "chargeback",
             Self::Payment => "payment",
+            Self::Exclusion => "exclusion",
         }
     }
 }
@@ -150,7 +153,7 @@ impl Finding {
 
     fn repeats(&self, other: &Self) -> bool {
         // A payment's summary names the payment and the problem, and reconciliation finds both again every hour.
-        if matches!(self.rule, Rule::Chargeback | Rule::Payment) {
+        if matches!(self.rule, Rule::Chargeback | Rule::Payment | Rule::Exclusion) {
             return (self.rule, self.subject, &self.summary) == (other.rule, other.subject, &other.summary);
         }
         (self.rule, self.subject, self.at / DAY_MS) == (other.rule, other.subject, other.at / DAY_MS)

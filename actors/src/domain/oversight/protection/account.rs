@@ -167,14 +167,20 @@ impl Protection {
                 events.extend(self.set_limit(now, key, Some(limit.amount)));
             }
         }
-        if later.time_out_ends > self.time_out_ends {
-            self.time_out_ends = later.time_out_ends;
-            events.push(ProtectionEvent::TimedOut { ends: later.time_out_ends });
+        events.extend(self.share(later.time_out_ends, later.exclusion));
+        events
+    }
+
+    /// Takes over a time-out and an exclusion if they are longer, and returns what took effect.
+    pub fn share(&mut self, ends: Stamp, exclusion: Option<Exclusion>) -> Vec<ProtectionEvent> {
+        let mut events = Vec::new();
+        if ends > self.time_out_ends {
+            self.time_out_ends = ends;
+            events.push(ProtectionEvent::TimedOut { ends });
         }
-        let term_of = |protection: &Self| protection.exclusion.map(|exclusion| exclusion.term_ends);
-        if let Some(term_ends) = term_of(later).filter(|_| term_of(later) > term_of(self)) {
-            self.exclusion = later.exclusion;
-            events.push(ProtectionEvent::Excluded { term_ends });
+        if let Some(new) = exclusion.filter(|new| self.exclusion.is_none_or(|own| new.term_ends > own.term_ends)) {
+            self.exclusion = exclusion;
+            events.push(ProtectionEvent::Excluded { term_ends: new.term_ends });
         }
         events
     }

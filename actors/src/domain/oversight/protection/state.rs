@@ -2,7 +2,7 @@
 
 use stakehold_raft::{machine::Stamp, plain::ReadError};
 
-use super::{LimitKind, ProtectionChange, ProtectionEvent, ProtectionView, account::Protection};
+use super::{Exclusion, LimitKind, ProtectionChange, ProtectionEvent, ProtectionView, account::Protection};
 use crate::domain::{
     containers::buckets::Buckets,
     types::{AccountId, Minor, Refusal},
@@ -82,6 +82,16 @@ impl Protections {
     /// Takes over what is stricter for the account in a `later` state, and returns what took effect.
     pub fn tighten_as_in(&mut self, now: Stamp, account: AccountId, later: &Self) -> Vec<ProtectionEvent> {
         later.accounts.get(&account).map_or(Vec::new(), |later| self.entry(account).tighten_as_in(now, later))
+    }
+
+    /// Gives the account the bars of another account of its person.
+    pub fn share(
+        &mut self,
+        account: AccountId,
+        time_out_ends: Stamp,
+        exclusion: Option<Exclusion>,
+    ) -> Vec<ProtectionEvent> {
+        self.entry(account).share(time_out_ends, exclusion)
     }
 
     pub fn view(&self, now: Stamp, account: AccountId, in_markets: Minor) -> ProtectionView {

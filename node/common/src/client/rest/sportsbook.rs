@@ -80,6 +80,6 @@ fn offer(bytes: &[u8]) -> Result<Response, ClientError> {
 }
 
 fn house(bytes: &[u8]) -> Result<Response, ClientError> {
-    let Sportsbook { terms, totals } = read(bytes)?;
+    let Sportsbook { terms, totals, .. } = read(bytes)?;
     Ok(BookResponse::House(terms.into(), totals.into()).into())
 }

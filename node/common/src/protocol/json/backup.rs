@@ -1,6 +1,8 @@
 //! The state of the backup, and the hold after a restore.
 
+use super::named;
 use serde::{Deserialize, Serialize};
+use stakehold_actors::domain::types::{AccountId, Minor, Reference};
 use utoipa::ToSchema;
 
 /// The last restorable point that `stakehold backup run` has reported.
@@ -42,4 +44,29 @@ pub struct Resume {
 pub struct Resumed {
     /// False if there was no hold to end.
     pub was_held: bool,
+}
+
+/// The instant withdrawals that a restore has lost. Each holds its account's withdrawals.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LostWithdrawals {
+    pub withdrawals: Vec<LostWithdrawal>,
+    /// False if a cell did not answer.
+    pub complete: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LostWithdrawal {
+    #[schema(value_type = u64)]
+    pub account: AccountId,
+    #[schema(value_type = named::Reference)]
+    pub reference: Reference,
+    #[schema(value_type = named::Amount)]
+    pub amount: Minor,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DismissLostWithdrawal {
+    #[schema(value_type = named::Reference)]
+    pub reference: Reference,
 }

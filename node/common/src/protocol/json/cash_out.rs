@@ -22,9 +22,13 @@ pub struct CashOut {
     #[serde(default = "whole")]
     #[schema(minimum = 1, maximum = 10_000, default = 10_000)]
     pub share_bp: u32,
-    /// Refuses with `VALUE_TOO_LOW` below this `value`, which may be negative. Without it, any price is taken.
+    /// Refuses with `VALUE_TOO_LOW` below this `value`, which may be negative. The default is the value at the last traded
+    /// prices, less a tenth of the stake.
     #[schema(value_type = Option<i64>)]
     pub min_value: Option<Minor>,
+    /// Takes any price. It excludes `min_value`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_price: bool,
     /// Refuses with `MARKET_CHANGED` unless the market has this `version` when the cash-out executes.
     pub market_version: Option<u64>,
 }

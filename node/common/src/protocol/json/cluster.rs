@@ -46,6 +46,12 @@ mirror! {
     }
 }
 
+/// The cells that the answering node leads.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LedCells {
+    pub cells: Vec<u16>,
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Outbox {
     /// The destination cell.

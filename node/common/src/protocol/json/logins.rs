@@ -8,6 +8,7 @@ use stakehold_actors::domain::oversight::{
 use utoipa::ToSchema;
 
 use super::{all, mirror, named, time};
+use stakehold_actors::domain::oversight::person::SUSPENDED;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Login {
@@ -58,13 +59,17 @@ pub struct LoginKey {
     /// The networks that may use it. Empty allows all.
     pub networks: Vec<String>,
     pub expires: Option<u64>,
+    /// Whether a recovery of the password has stopped the key until it is confirmed. `expires` is then null.
+    #[serde(default)]
+    pub suspended: bool,
 }
 
 impl From<Key> for LoginKey {
     fn from(Key { id, kind, name, created, grant, .. }: Key) -> Self {
         let (scopes, networks, expires) =
             grant.map(|grant| (grant.scopes, grant.networks, grant.expires)).unwrap_or_default();
-        Self { key: id, kind, name, created, scopes, networks: network_texts(&networks), expires }
+        let (suspended, expires) = (expires == Some(SUSPENDED), expires.filter(|at| *at != SUSPENDED));
+        Self { key: id, kind, name, created, scopes, networks: network_texts(&networks), expires, suspended }
     }
 }
 

@@ -145,6 +145,9 @@ pub struct Settle {
     pub score: Option<Goals>,
     #[serde(default)]
     pub void: bool,
+    /// With `order`: also settles the event's other markets whose runners are all in this one, by number and name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_markets: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
@@ -240,6 +243,10 @@ pub struct RemoveRunner {
     /// Reduction factor in thousandths of a percent: 20000 is 20 %.
     #[schema(example = 20_000, maximum = 99_999)]
     pub factor: u32,
+    /// Other markets of the event from which to remove the same runner.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 16)]
+    pub others: Vec<OtherRemoval>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
@@ -320,6 +327,10 @@ pub struct Market {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reconciliation>)]
     pub reconciliation: Option<Reconciliation>,
+    /// In the answer to a result or a removal: the event's markets that stay suspended until they are dealt with.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<u64>)]
+    pub related_suspended: Vec<MarketId>,
 }
 
 impl From<MarketView> for Market {
@@ -387,6 +398,7 @@ impl From<MarketView> for Market {
             flags: None,
             related: Vec::new(),
             reconciliation: None,
+            related_suspended: Vec::new(),
         }
     }
 }
@@ -462,4 +474,16 @@ impl Market {
             view: self.into(),
         })
     }
+}
+
+/// In [`RemoveRunner::others`].
+pub const OTHER_MARKETS_MAX: usize = 16;
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OtherRemoval {
+    #[schema(value_type = u64)]
+    pub market: MarketId,
+    #[schema(example = 20_000, maximum = 99_999)]
+    pub factor: u32,
 }

@@ -70,7 +70,7 @@ impl From<NewMatchMarket> for RuledMarket {
         Self {
             rule: Rule { kind: market.rule, lines: market.lines.into_iter().map(|line| line.0).collect() },
             name: market.name,
-            bet_delay_s: market.bet_delay_s.unwrap_or(5),
+            bet_delay_s: market.bet_delay_s.unwrap_or(super::new_market::BET_DELAY_S),
             min_stake: market.min_stake.unwrap_or(Minor(100)),
             max_stake: market.max_stake.unwrap_or(Minor::MAX_AMOUNT),
             commission_bp: market.commission_bp.unwrap_or(0),

@@ -71,8 +71,8 @@ pub struct CreateMarket {
     #[serde(default = "yes")]
     pub complete: bool,
     /// Seconds that a new order waits while the market is in play.
-    #[serde(default)]
-    #[schema(maximum = 30)]
+    #[serde(default = "bet_delay_s")]
+    #[schema(maximum = 30, default = 5)]
     pub bet_delay_s: u16,
     #[serde(default = "min_stake")]
     #[schema(value_type = named::Amount)]
@@ -175,6 +175,13 @@ fn one() -> u16 {
 
 fn yes() -> bool {
     true
+}
+
+/// Seconds of bet delay, unless the market names its own.
+pub const BET_DELAY_S: u16 = 5;
+
+fn bet_delay_s() -> u16 {
+    BET_DELAY_S
 }
 
 fn min_stake() -> Minor {

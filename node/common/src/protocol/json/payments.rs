@@ -122,12 +122,6 @@ pub struct ClusterCurrency {
     pub decimals: u8,
 }
 
-impl Default for ClusterCurrency {
-    fn default() -> Self {
-        Self { currency: "GBP".into(), decimals: 2 }
-    }
-}
-
 /// The providers that take new payments.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct PaymentProviders {

@@ -51,6 +51,43 @@ mirror! {
 pub struct Sportsbook {
     pub terms: SportsbookTerms,
     pub totals: SportsbookTotals,
+    /// The bankrolls of all cells together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>)]
+    pub total_bankroll: Option<Minor>,
+}
+
+/// Amounts are in minor units. Give one of the two bankrolls.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetSportsbookTerms {
+    /// The most that the house can lose. It is divided among the cells, rounding down. 0 refuses all tickets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>, minimum = 0)]
+    pub total_bankroll: Option<Minor>,
+    /// The same for each cell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>, minimum = 0)]
+    pub bankroll: Option<Minor>,
+    /// The least total stake of a ticket.
+    #[schema(value_type = named::Amount)]
+    pub min_stake: Minor,
+    /// The most that a ticket may be able to return.
+    #[schema(value_type = named::Amount)]
+    pub max_return: Minor,
+}
+
+impl SetSportsbookTerms {
+    /// # Errors
+    /// Unless exactly one bankroll is given.
+    pub fn per_cell(self, cells: i64) -> Result<HouseTerms, &'static str> {
+        let bankroll = match (self.total_bankroll, self.bankroll) {
+            (Some(total), None) => Minor(total.0.div_euclid(cells)),
+            (None, Some(each)) => each,
+            _ => return Err("Give `total_bankroll`, or else `bankroll` for each cell."),
+        };
+        Ok(HouseTerms { bankroll, min_stake: self.min_stake, max_return: self.max_return })
+    }
 }
 
 mirror! {
@@ -228,7 +265,9 @@ pub(super) fn encode(response: BookResponse) -> Vec<u8> {
         BookResponse::Odds(odds) => bytes(&Odds::from(odds)),
         BookResponse::Offer(view) => bytes(&MarketOffer::from(view)),
         BookResponse::Withheld(reason) => bytes(&OfferWithheld { withheld: reason.map(Into::into) }),
-        BookResponse::House(terms, totals) => bytes(&Sportsbook { terms: terms.into(), totals: totals.into() }),
+        BookResponse::House(terms, totals) => {
+            bytes(&Sportsbook { terms: terms.into(), totals: totals.into(), total_bankroll: None })
+        }
         BookResponse::AllOdds(page) => bytes(&AllOdds { markets: all(page.items), next: page.next }),
     }
 }

@@ -8,6 +8,7 @@ use stakehold_actors::domain::{
 use utoipa::ToSchema;
 
 use super::{acts::ActActor, logins::network_texts, mirror, named, time};
+use stakehold_actors::domain::oversight::admin::{AdminCommand, PAYOUT_REST_S, Safeguards};
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct StaffList {
@@ -72,6 +73,10 @@ pub struct ServiceKey {
     /// The networks that may use it. Empty allows all.
     pub networks: Vec<String>,
     pub expires: Option<u64>,
+    /// Absent if the policy's thresholds apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>)]
+    pub daily_threshold: Option<Minor>,
 }
 
 impl From<admin::ServiceKey> for ServiceKey {
@@ -79,7 +84,17 @@ impl From<admin::ServiceKey> for ServiceKey {
         let (maker, revoked) = (key.maker().map(Into::into), grant.is_none());
         let (networks, expires) =
             grant.map(|grant| (network_texts(&grant.networks), grant.expires)).unwrap_or_default();
-        Self { key: key.0, name, roles: roles.list(), maker, created, revoked, networks, expires }
+        Self {
+            key: key.0,
+            name,
+            roles: roles.list(),
+            maker,
+            created,
+            revoked,
+            networks,
+            expires,
+            daily_threshold: None,
+        }
     }
 }
 
@@ -96,6 +111,11 @@ pub struct AddServiceKey {
     #[serde(default, deserialize_with = "time::optional")]
     #[schema(value_type = Option<named::Time>)]
     pub expires: Option<u64>,
+    /// What the key may pay, or put at stake in markets, in 24 hours without approval. It replaces both thresholds of the
+    /// policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>, minimum = 0)]
+    pub daily_threshold: Option<Minor>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -124,20 +144,54 @@ pub struct FeedHeartbeatReport {
     pub complete: bool,
 }
 
-mirror! {
-    #[serde(deny_unknown_fields)]
-    Policy = ApiPolicy {
-        /// Whether large and corrective acts wait for a second person.
-        four_eyes: bool,
-        /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
-        #[schema(value_type = i64, minimum = 0)]
-        payment_threshold: Minor,
-        /// A market whose stakes, liabilities and ticket risk exceed this needs approval for a result or a non-runner.
-        #[schema(value_type = i64, minimum = 0)]
-        market_threshold: Minor,
-        /// Seconds for which winnings cannot be withdrawn.
-        #[serde(default)]
-        #[schema(maximum = 3600)]
-        rest_s: u32,
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Policy {
+    /// Whether everyone's large and corrective acts wait for a second person.
+    pub four_eyes: bool,
+    /// Whether those of staff and service keys wait even without `four_eyes`. The operator's token then approves too.
+    /// If it is left out, it stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub four_eyes_for_staff: Option<bool>,
+    /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
+    #[schema(value_type = i64, minimum = 0)]
+    pub payment_threshold: Minor,
+    /// A market whose stakes, liabilities and ticket risk exceed this needs approval for a result or a non-runner.
+    #[schema(value_type = i64, minimum = 0)]
+    pub market_threshold: Minor,
+    /// Seconds for which winnings cannot be withdrawn. Until it is set, 120 applies to the withdrawals that a provider
+    /// or staff pay. If it is left out, it stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 3600)]
+    pub rest_s: Option<u32>,
+}
+
+impl Policy {
+    pub fn new(policy: ApiPolicy, safeguards: Option<Safeguards>) -> Self {
+        let ApiPolicy { four_eyes, payment_threshold, market_threshold, rest_s } = policy;
+        let is_default_rest = rest_s == 0 && safeguards.is_some_and(|safeguards| safeguards.rests_payouts);
+        let rest_s = Some(if is_default_rest { PAYOUT_REST_S } else { rest_s });
+        let four_eyes_for_staff = safeguards.map(|safeguards| safeguards.binds_staff);
+        Self { four_eyes, four_eyes_for_staff, payment_threshold, market_threshold, rest_s }
+    }
+
+    /// The command that writes this over the present state.
+    ///
+    /// # Errors
+    /// If it asks for what the cells' format lacks.
+    pub fn command(self, old: ApiPolicy, safeguards: Option<Safeguards>) -> Result<AdminCommand, &'static str> {
+        let Self { four_eyes, four_eyes_for_staff, payment_threshold, market_threshold, rest_s } = self;
+        let policy = ApiPolicy { four_eyes, payment_threshold, market_threshold, rest_s: rest_s.unwrap_or(old.rest_s) };
+        let Some(old) = safeguards else {
+            let too_old =
+                "`four_eyes_for_staff` needs format 13; upgrade every node and remove `format` from its configuration.";
+            return if four_eyes_for_staff == Some(true) { Err(too_old) } else { Ok(AdminCommand::SetPolicy(policy)) };
+        };
+        let safeguards = Safeguards {
+            binds_staff: four_eyes_for_staff.unwrap_or(old.binds_staff),
+            rests_payouts: old.rests_payouts && rest_s.is_none(),
+            is_inherited: old.is_inherited && four_eyes_for_staff.is_none() && !four_eyes,
+        };
+        Ok(AdminCommand::SetRules(policy, safeguards))
     }
 }

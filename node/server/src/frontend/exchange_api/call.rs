@@ -89,10 +89,12 @@ macro_rules! read {
 pub(super) use read;
 
 impl<'a> Call<'a> {
-    pub async fn admit(state: &'a State, given: Credentials<'_>, request_id: u64) -> Admission<'a> {
+    pub async fn admit(state: &'a State, given: Credentials<'_>, request_id: u64, is_cancel: bool) -> Admission<'a> {
         let session = given.session.ok_or_else(|| Fault::new(Code::NoSession, "Send the header X-Authentication."))?;
         let mut context = RequestContext::from_session(&state.api, given.app_key, session, request_id).await?;
+        super::wire::Money::use_decimals(&state.api);
         let Principal::Account(account) = context.principal() else { return Err(Fault::unexpected()) };
+        context.is_cancel = is_cancel;
         context.prepay(1)?;
         context.admit()?;
         let (has_app_key, (reads, records, held)) = (given.app_key.is_some(), Default::default());

@@ -109,7 +109,7 @@ impl Endpoint {
     ) -> Result<Response<Body>, Fault> {
         let api = &state.api;
         self.check_method(head)?;
-        let mut call = Call::admit(state, Credentials::of(&head.headers), id).await;
+        let mut call = Call::admit(state, Credentials::of(&head.headers), id, false).await;
         let who = call.as_ref().map_or(REJECTED, |call| Principal::Account(call.account));
         // Even a rejected call is read, because its response must repeat its id.
         let (sender, bytes_max) = match &call {
@@ -125,6 +125,14 @@ impl Endpoint {
         let _expanded = expanded.map(|bytes| api.uploads.reserve(sender, bytes).ok_or_else(busy)).transpose()?;
         let text = str::from_utf8(&plain).map_err(|_| Fault::new(Code::NotJson, "The body is not UTF-8 text."))?;
         let text = text::trim(text);
+        let operation = match self {
+            _ if !call.as_ref().is_err_and(|fault| fault.code == Code::TooManyRequests) => None,
+            Self::Rpc(service) => rpc::operation_of(text, service),
+            Self::Rest(operation) => Some(operation),
+        };
+        if operation.is_some_and(|operation| operation.name == "cancelOrders") {
+            call = Call::admit(state, Credentials::of(&head.headers), id, true).await;
+        }
         let bytes = match self {
             Self::Rpc(service) => rpc::answer(api, &mut call, service, text, id).await?,
             Self::Rest(operation) => {

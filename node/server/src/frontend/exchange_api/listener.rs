@@ -10,9 +10,8 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 
-use super::{endpoints, identity::Peer, state::State, stream, wire::Money};
+use super::{endpoints, identity::Peer, state::State, stream};
 use crate::frontend::{http::server, service::Api};
-use crate::protocol::json::payments::ClusterCurrency;
 
 /// Time for the handshake, and again for the first request.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
@@ -29,8 +28,7 @@ pub(crate) struct Listeners {
 }
 
 /// Serves until `api.stop` is cancelled, then drains.
-pub(crate) async fn serve(listeners: Listeners, api: Arc<Api>, currency: ClusterCurrency) {
-    Money::use_decimals(currency.decimals);
+pub(crate) async fn serve(listeners: Listeners, api: Arc<Api>) {
     let mut protocol = server::protocol(&api);
     protocol.http1().header_read_timeout(IDLE_MAX);
     let acceptor = Arc::new(Acceptor {
@@ -38,7 +36,7 @@ pub(crate) async fn serve(listeners: Listeners, api: Arc<Api>, currency: Cluster
         protocol,
         pace: Mutex::new(server::handshake_pace()),
         slots: Arc::new(Semaphore::new(api.limits.connections_max)),
-        state: Arc::new(State::new(api, currency.currency)),
+        state: Arc::new(State::new(api)),
     });
     tokio::join!(acceptor.listen(listeners.requests, Port::Requests), acceptor.listen(listeners.stream, Port::Stream));
     server::drain(&acceptor.state.tasks, &acceptor.state.api).await;

@@ -106,6 +106,11 @@ pub(super) async fn answer(
     Ok(json::bytes(&responses))
 }
 
+/// `None` for a batch.
+pub(super) fn operation_of(text: &str, endpoint: Service) -> Option<&'static Operation> {
+    Envelope::parse(text).ok()?.operation(endpoint).ok()
+}
+
 async fn answer_one<'a>(
     api: &Api,
     call: &mut Admission<'_>,

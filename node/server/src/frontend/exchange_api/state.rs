@@ -13,8 +13,6 @@ pub(super) const SCANS_MAX: usize = 32;
 /// Shared by every connection of both ports.
 pub(super) struct State {
     pub api: Arc<Api>,
-    /// The ISO 4217 code of the cluster's only currency.
-    pub currency: String,
     pub answers: Answers,
     pub streams: Streams,
     pub scans: Arc<Shares>,
@@ -23,8 +21,8 @@ pub(super) struct State {
 }
 
 impl State {
-    pub fn new(api: Arc<Api>, currency: String) -> Self {
+    pub fn new(api: Arc<Api>) -> Self {
         let (answers, streams, tasks) = Default::default();
-        Self { api, currency, answers, streams, tasks, scans: Shares::new(SCANS_MAX) }
+        Self { api, answers, streams, tasks, scans: Shares::new(SCANS_MAX) }
     }
 }

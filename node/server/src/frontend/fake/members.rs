@@ -36,7 +36,7 @@ impl FakeMembers {
 
     pub(crate) fn membership(self: &Arc<Self>) -> Membership {
         let entropy = Arc::new(Counting::default());
-        Membership { cluster: self.clone(), entropy, ca: vec![1; 8], settings: BTreeMap::new() }
+        Membership { cluster: self.clone(), entropy, ca: vec![1; 8], settings: BTreeMap::new(), votes: BTreeMap::new() }
     }
 
     /// Runs one round of the planner.

@@ -19,6 +19,10 @@ use super::{
     reply::Reply,
     routes::{Act, AdminRoute, BackupRoute, MemberRoute, Route, Special},
 };
+use crate::protocol::json::{
+    backup::{DismissLostWithdrawal, LostWithdrawal, LostWithdrawals},
+    staff::ServiceKey,
+};
 use crate::{
     frontend::service::{CallError, RequestContext, admin::IssuedCode},
     protocol::{
@@ -36,6 +40,7 @@ use crate::{
         problem::Problem,
     },
 };
+use stakehold_actors::domain::oversight::admin::Role;
 
 pub(super) async fn serve(
     route: AdminRoute,
@@ -45,7 +50,23 @@ pub(super) async fn serve(
 ) -> Result<Reply, Problem> {
     let command = match route {
         AdminRoute::Staff => return Ok(Reply::json(200, &StaffList { staff: all(context.staff().await?) })),
-        AdminRoute::Policy => return Ok(Reply::json(200, &Policy::from(context.policy().await?))),
+        AdminRoute::Policy => {
+            let (policy, safeguards) = context.policy().await?;
+            return Ok(Reply::json(200, &Policy::new(policy, safeguards)));
+        }
+        AdminRoute::LostWithdrawals => {
+            let (found, complete) = context.lost_withdrawals().await?;
+            let lost =
+                found.into_iter().map(|(account, reference, amount)| LostWithdrawal { account, reference, amount });
+            return Ok(Reply::json(200, &LostWithdrawals { withdrawals: lost.collect(), complete }));
+        }
+        AdminRoute::DismissLostWithdrawal => {
+            let DismissLostWithdrawal { reference } = input.json()?;
+            AdminCommand::DismissLostWithdrawal { account: input.account()?, reference }
+        }
+        AdminRoute::DismissNews => {
+            input.json::<Empty>().and(input.market()).map(|market| AdminCommand::DismissNews { market })?
+        }
         AdminRoute::Approvals => return list_approvals(context, input).await,
         AdminRoute::Acts => return list_acts(context, input).await,
         AdminRoute::Approve | AdminRoute::Reject => {
@@ -59,13 +80,19 @@ pub(super) async fn serve(
             return Ok(code_reply(context.add_staff(&user, name.as_deref(), roles).await?));
         }
         AdminRoute::ServiceKeys => {
-            return Ok(Reply::json(200, &ServiceKeys { keys: all(context.service_keys().await?) }));
+            let (mut keys, thresholds): (Vec<ServiceKey>, _) =
+                (all(context.service_keys().await?), context.key_thresholds().await?);
+            for key in &mut keys {
+                key.daily_threshold = thresholds.iter().find(|(of, _)| of.0 == key.key).map(|(_, amount)| *amount);
+            }
+            return Ok(Reply::json(200, &ServiceKeys { keys }));
         }
         AdminRoute::AddServiceKey => {
-            let AddServiceKey { name, roles, networks, expires } = input.json()?;
+            let AddServiceKey { name, roles, networks, expires, daily_threshold } = input.json()?;
             // Only its roles limit it.
             let grant = grant(vec![Scope::Read, Scope::Trade, Scope::Withdraw], networks, expires)?;
-            let (key, token, approval) = context.add_service_key(&name, Roles::from_iter(roles), grant).await?;
+            let (key, token, approval) =
+                context.add_service_key(&name, Roles::from_iter(roles), grant, daily_threshold).await?;
             return Ok(Reply::json(201, &AddedServiceKey { key: key.0, token, approval: approval.map(|id| id.0) }));
         }
         AdminRoute::FeedHeartbeat => {
@@ -88,7 +115,11 @@ pub(super) async fn serve(
             AdminCommand::SetRoles { staff: input.staff()?, roles: Roles::from_iter(input.json::<SetRoles>()?.roles) }
         }
         AdminRoute::DisableStaff => AdminCommand::DisableStaff { staff: input.staff()? },
-        AdminRoute::SetPolicy => AdminCommand::SetPolicy(input.json::<Policy>()?.into()),
+        AdminRoute::SetPolicy => {
+            context.require_role(Roles::of(&[Role::Admin]))?;
+            let (given, (policy, safeguards)) = (input.json::<Policy>()?, context.policy().await?);
+            given.command(policy, safeguards).map_err(Problem::invalid)?
+        }
     };
     match context.administer(command).await {
         Ok(()) => Ok(Reply::json(200, &Empty {})),

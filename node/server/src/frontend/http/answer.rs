@@ -160,6 +160,7 @@ impl Api {
                 if let Some(reason) = reason(context.principal(), headers)? {
                     context.set_reason(&reason)?;
                 }
+                context.is_cancel = ["cancel", "cancel_order", "cancel_all"].contains(&route.name);
                 // The full cost depends on the body, which only an admitted client may make the node read.
                 context.prepay(1)?;
                 context.admit()?;

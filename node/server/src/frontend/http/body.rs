@@ -42,6 +42,11 @@ impl Body {
         Self { inner: Inner::Full(Some(bytes).filter(|bytes| !bytes.is_empty())), shared: false, headers: None }
     }
 
+    /// `None` unless the body is one buffer.
+    pub(super) fn as_full(&self) -> Option<&Bytes> {
+        if let Inner::Full(bytes) = &self.inner { bytes.as_ref() } else { None }
+    }
+
     pub fn shared(bytes: Bytes) -> Self {
         Self { shared: true, ..Self::full(bytes) }
     }

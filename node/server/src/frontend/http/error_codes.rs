@@ -85,8 +85,16 @@ const CORRECTION: &[Refusal] = &[
     CorrectionTooLarge,
 ];
 const EVENT: &[Refusal] = &[UnknownEvent, EventTooLarge];
-const OPENING: &[Refusal] =
-    &[MarketClosed, Reconciling, WrongState, ApprovalPending, MarketDecided, NoStartTime, MatchBegun];
+const OPENING: &[Refusal] = &[
+    MarketClosed,
+    Reconciling,
+    WrongState,
+    ApprovalPending,
+    MarketDecided,
+    NoStartTime,
+    MatchBegun,
+    RelatedMarketChanged,
+];
 const NEW_ORDER: &[Refusal] =
     &[FillOrKillNotAllowed, InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
 const HEDGING: &[Refusal] = &[
@@ -254,6 +262,9 @@ const ROWS: &[Row] = &[
     ("staff_reset_login", &[STAFF, &[TooManyApprovals]], &[FRESH]),
     ("set_standing", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
     ("release_hold", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("lost_withdrawals", &[], &[]),
+    ("dismiss_lost_withdrawal", &[&[UnknownPayment, TooManyApprovals]], &[APPROVAL]),
+    ("dismiss_news", &[MARKET, &[TooManyApprovals]], &[APPROVAL]),
     ("site", &[], &[]),
     ("public_markets", &[], &[NOT_FOUND, (429, "TOO_MANY_REQUESTS")]),
     ("register", &[], PUBLIC_FORM),
@@ -301,6 +312,7 @@ const ROWS: &[Row] = &[
     ("set_profile", &[ACCOUNT], &[]),
     ("add_key", &[OWN_LOGIN], &[FRESH]),
     ("revoke_key", &[OWN_LOGIN], &[]),
+    ("confirm_key", &[OWN_LOGIN], &[]),
     ("deposit", &[WALLET_CHANGE, PROPOSAL, &[AccountClosed, DepositLimit, Excluded, NotVerified]], &[APPROVAL]),
     (
         "withdraw",
@@ -351,6 +363,7 @@ const ROWS: &[Row] = &[
     ("undrain_node", &[], NODE_CHANGE),
     ("decommission_node", &[], NODE_CHANGE),
     ("update_node", &[], NODE_CHANGE),
+    ("cluster_settings", &[], &[]),
     ("update_cluster_settings", &[], &[CHANGE_REFUSED]),
     ("rebalance_cluster", &[], &[CHANGE_REFUSED]),
     ("forecast", &[], &[]),
@@ -376,6 +389,7 @@ const ROWS: &[Row] = &[
     ("livez", &[], &[]),
     ("readyz", &[], &[]),
     ("metrics", &[], &[]),
+    ("leaders", &[], &[]),
     ("openapi", &[], &[]),
 ];
 

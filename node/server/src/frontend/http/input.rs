@@ -138,8 +138,10 @@ fn unit_hint(path: &str) -> &'static str {
     match path.rsplit('.').next().unwrap_or("") {
         "price" => "; prices are whole hundredths, 350 is 3.50",
         "size" | "amount" | "min_fill" | "reduction" | "cap" | "min_stake" | "max_stake" | "market_cap"
-        | "event_cap" | "liability" | "payment_threshold" | "market_threshold" | "unit" | "bankroll" | "max_return"
-        | "singles_limit" | "multiples_limit" | "depth" => "; amounts are whole minor units, 1000 is 10.00",
+        | "event_cap" | "liability" | "payment_threshold" | "market_threshold" | "unit" | "bankroll"
+        | "total_bankroll" | "daily_threshold" | "max_return" | "singles_limit" | "multiples_limit" | "depth" => {
+            "; amounts are whole minor units, 1000 is 10.00"
+        }
         "commission_bp" | "discount_bp" | "margin_bp" => "; it is in basis points, 250 is 2.5 %",
         "factor" => "; it is in thousandths of a percent, 16200 is 16.2 %",
         "start" | "market_time" | "open_date" | "valid_until" => {

@@ -40,6 +40,10 @@ pub(super) async fn serve(
         LoginRoute::Disable => done(context.disable_login(input.account()?).await?),
         LoginRoute::SetProfile => done(context.set_profile(input.account()?, input.json::<Profile>()?.into()).await?),
         LoginRoute::RevokeKey => done(context.remove_key(input.account()?, input.number("key")?).await?),
+        LoginRoute::ConfirmKey => {
+            input.json::<Empty>()?;
+            done(context.confirm_key(input.account()?, input.number("key")?).await?)
+        }
         LoginRoute::EndSessions => done(context.end_sessions(holder, input.number("session").ok()).await?),
         LoginRoute::RemoveFactor => done(context.remove_factor(holder, input.number("factor")?).await?),
         LoginRoute::BeginEnrolment => {

@@ -66,7 +66,7 @@ async fn create_token(api: &Api, membership: &Membership, body: NewJoinToken) ->
     let token =
         JoinToken { role, expires_ms: api.clock.now_ms() + ttl_s * 1_000, uses: body.uses.unwrap_or(1), replaces };
     let terms = (&token).into();
-    Ok(IssuedJoinToken { token: membership.create_token(token).await.map_err(problem)?, terms })
+    Ok(IssuedJoinToken { token: membership.create_token(token, api.is_upgraded()).await.map_err(problem)?, terms })
 }
 
 fn update(node: NodeId, UpdateMember { zone, quic, http }: UpdateMember) -> Result<Change, Problem> {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hyper::{HeaderMap, StatusCode};
-use stakehold_actors::domain::types::Refusal;
+use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
 use super::{input::Input, reply::Reply, routes::PaymentRoute};
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     protocol::{
         json::{
             Empty,
-            payments::{LatestReconciliation, PaymentProviders, ReconcilePayments},
+            payments::{ClusterCurrency, LatestReconciliation, PaymentProviders, ReconcilePayments},
         },
         problem::Problem,
     },
@@ -28,16 +28,24 @@ pub(super) async fn serve(
     let source = api.payments();
     match route {
         PaymentRoute::Providers => {
-            let terms = source.map(|source| source.terms());
+            let rules = api.backend.settings().map(|applied| applied.rules).unwrap_or_default();
+            let terms = rules.payments;
             let providers = PaymentProviders {
                 deposits: terms.map(|terms| terms.deposits),
                 withdrawals: terms.and_then(|terms| terms.withdrawals),
                 currency: terms.map(|terms| terms.currency.to_string()),
-                staff_payouts: api.staff_payouts.get() == Some(&true),
+                staff_payouts: rules.staff_payouts.is_some(),
             };
             Ok(Reply::json(200, &providers))
         }
-        PaymentRoute::Currency => Ok(Reply::json(200, &api.currency.get().cloned().unwrap_or_default())),
+        PaymentRoute::Currency => {
+            // Clients convert amounts by this, and a new replica knows only the node's own settings.
+            if api.backend.cells().is_none() && api.backend.settings().is_some() {
+                return Err(ApiError::Unavailable.into());
+            }
+            let decimals = api.settings(|settings| settings.decimals().places());
+            Ok(Reply::json(200, &ClusterCurrency { currency: api.currency(), decimals }))
+        }
         PaymentRoute::Reconcile => {
             let days = input.json::<ReconcilePayments>()?.days.unwrap_or(RECONCILE_DAYS);
             if !(1..=RECONCILE_DAYS_MAX).contains(&days) {

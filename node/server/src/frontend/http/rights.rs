@@ -21,9 +21,11 @@ pub(super) fn check(route: &Route, context: &RequestContext<'_>) -> Result<(), C
 /// The staff who may use the route besides the operator. `None` if the service decides.
 fn roles(special: Special) -> Option<Roles> {
     match special {
-        Special::Stats | Special::Forecast | Special::DevNodes | Special::Members(MemberRoute::List) => {
-            Some(Roles::ALL)
-        }
+        Special::Stats
+        | Special::Settings
+        | Special::Forecast
+        | Special::DevNodes
+        | Special::Members(MemberRoute::List) => Some(Roles::ALL),
         Special::AddCalendarEntry | Special::RemoveCalendarEntry => Some(Roles::of(&[Role::Trader])),
         Special::Log(LogRoute::Entries | LogRoute::Record) => Some(Roles::of(&[Role::Risk, Role::Auditor])),
         Special::Log(LogRoute::Reopen) => Some(Roles::of(&[Role::Admin])),
@@ -41,7 +43,9 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::StopNode
         | Special::StartNode => Some(Roles::NONE),
         // These read the market first, and its errors must not come before the refusal.
-        Special::Settle | Special::Resettle | Special::TurnInPlay => Some(Roles::of(&[Role::Trader])),
+        Special::Settle | Special::Resettle | Special::RemoveRunner | Special::TurnInPlay => {
+            Some(Roles::of(&[Role::Trader]))
+        }
         Special::ListOrders
         | Special::ListMarkets
         | Special::Book
@@ -67,7 +71,10 @@ fn roles(special: Special) -> Option<Roles> {
         )
         | Special::Live
         | Special::Ready
+        | Special::House
+        | Special::SetHouseTerms
         | Special::Metrics
+        | Special::Leaders
         | Special::OpenApi
         | Special::PrepareFounding
         | Special::CommitFounding => None,

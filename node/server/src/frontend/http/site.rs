@@ -1,7 +1,7 @@
 //! Handlers for callers without a login: the site's description, its markets, registration and recovery.
 
 use hyper::StatusCode;
-use jiff::{Timestamp, civil::Date, tz::TimeZone};
+use jiff::{Timestamp, civil::Date, tz::Offset};
 use stakehold_actors::domain::{
     listing::browse::Browse,
     oversight::{login::UserName, person::Details, protection::Period},
@@ -32,7 +32,7 @@ pub(super) async fn serve(
     Client { headers, address }: Client<'_>,
 ) -> Result<Reply, Problem> {
     let (site, is_dev) = (api.site(), api.node_control.get().is_some());
-    let rules = &site.settings.registration;
+    let rules = &registration(api);
     let require = |is_on: bool, what: &str| {
         let off = || Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", format!("This exchange has no {what}."));
         if is_on { Ok(()) } else { Err(off()) }
@@ -40,7 +40,7 @@ pub(super) async fn serve(
     Ok(match route {
         SiteRoute::Show => Reply::json(200, &describe(api, is_dev)),
         SiteRoute::Markets => {
-            require(site.settings.site.public_markets, "public markets")?;
+            require(api.settings(|settings| settings.has_public_markets()), "public markets")?;
             api.admit_visitor(address).map_err(Problem::too_often)?;
             File::of("application/json", api.public_markets(&search(input)?).await?).reply(headers)
         }
@@ -82,18 +82,24 @@ fn problem(error: LoginError) -> Problem {
     }
 }
 
+/// A node that cannot mail a link takes no registrations.
+fn registration(api: &Api) -> Registration {
+    let can_mail = api.site().has_mail() && !api.site().settings.site.url.is_empty();
+    if can_mail { api.settings(|settings| settings.registration()) } else { Registration::default() }
+}
+
 fn describe(api: &Api, is_dev: bool) -> Site {
-    let (settings, given) = (&api.site().settings, |text: &String| Some(text.clone()).filter(|text| !text.is_empty()));
-    let (site, rules) = (&settings.site, &settings.registration);
+    let given = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+    let (site, rules) = (&api.site().settings.site, registration(api));
     Site {
         name: site.name.clone(),
         url: given(&site.url),
         has_logo: api.site().logo.is_some(),
         colour: given(&site.colour),
         bar_colour: given(&site.bar_colour),
-        terms_url: given(&site.terms_url),
+        terms_url: api.settings(|settings| given(settings.terms_url())),
         help_url: given(&site.help_url),
-        public_markets: site.public_markets,
+        public_markets: api.settings(|settings| settings.has_public_markets()),
         registration: rules.is_open().then(|| RegistrationRules {
             countries: rules.countries().map(String::from).collect(),
             min_age: rules.min_age,
@@ -149,7 +155,9 @@ fn check(given: &Register, rules: &Registration, now_ms: u64) -> Result<Checked,
     )?;
     require(name.chars().count() <= NAME_CHARS_MAX, "name", "must have at most 100 characters")?;
 
-    let today = TimeZone::UTC.to_datetime(Timestamp::from_millisecond(now_ms as i64).unwrap_or_default()).date();
+    // A country can span several time zones, so the day is the one that has begun everywhere.
+    let now = Timestamp::from_millisecond(now_ms as i64).unwrap_or_default();
+    let today = Offset::constant(-12).to_datetime(now).date();
     let age =
         |born: &Date| today.year() - born.year() - i16::from((today.month(), today.day()) < (born.month(), born.day()));
     let born =
@@ -176,15 +184,21 @@ mod tests {
 
     use super::*;
 
-    /// At noon on 28 February 2030.
+    /// Noon UTC on 28 February 2030, when that day begins in the last time zone.
+    const NOW_MS: u64 = 1_898_510_400_000;
+
     fn checked(field: &str, value: Value) -> Result<Details, String> {
+        checked_at(NOW_MS, field, value)
+    }
+
+    fn checked_at(now_ms: u64, field: &str, value: Value) -> Result<Details, String> {
         let rules = Registration { countries: "GB,IE".into(), min_age: 18, terms_version: "2".into() };
         let mut body = json!({
             "email": "ada@example.org", "password": "", "name": "Ada Byron", "date_of_birth": "1990-12-10", "country": "GB",
             "terms_version": "2",
         });
         body[field] = value;
-        let outcome = check(&serde_json::from_value(body).unwrap(), &rules, 1_898_510_400_000);
+        let outcome = check(&serde_json::from_value(body).unwrap(), &rules, now_ms);
         outcome.map(|(details, ..)| details).map_err(|problem| problem.message.into())
     }
 
@@ -204,6 +218,12 @@ mod tests {
         }
         assert_ne!(checked("date_of_birth", "1990-12-11".into()).unwrap().mark, clean.mark);
         assert!(checked("date_of_birth", "2012-02-28".into()).and(checked("email", "o'neil+x@a.ie".into())).is_ok());
+    }
+
+    #[test]
+    fn a_birthday_counts_only_once_it_has_begun_in_every_time_zone() {
+        let is_of_age = |now_ms| checked_at(now_ms, "date_of_birth", "2012-02-28".into()).is_ok();
+        assert_eq!([NOW_MS - 1, NOW_MS].map(is_of_age), [false, true]);
     }
 
     #[test]

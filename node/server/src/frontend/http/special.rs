@@ -1,30 +1,28 @@
 //! Handlers for the routes that do not map to exactly one backend call.
 
-use std::{collections::BTreeSet, net::IpAddr};
+use std::net::IpAddr;
 
-use hyper::{
-    StatusCode,
-    header::{ACCEPT, HeaderMap},
-};
+use hyper::{StatusCode, header::HeaderMap};
 use stakehold_actors::{
     api::{self, ApiError, Principal, stats::SECONDS_MAX},
-    domain::types::{AccountId, MarketId, MarketResult, Refusal, RunnerId},
+    domain::types::{AccountId, Refusal},
 };
 
 use super::{
-    accept, admin, backup, call, cases, cluster, corrections, forecast, founding, idempotency,
+    admin, backup, call, cases, cluster, corrections, forecast, founding, house, idempotency,
     input::Input,
-    ledger_log, logins, members, openapi, payments, people, reads,
+    ledger_log, logins, members, metrics, openapi, payments, people, reads,
     reply::{Reply, authenticated},
+    results,
     routes::{Answer, Special},
     sign_in, site,
     streams::StreamRequest,
 };
 use crate::{
-    frontend::service::{Api, CallError, RequestContext, dev::NodeCommand, login::registration::ACCOUNTS},
+    frontend::service::{Api, CallError, RequestContext, dev::NodeCommand, login::registration::ACCOUNTS, settings},
     protocol::{
-        bounds,
-        json::{Empty, accounts, markets, stats::Stats, streams::StreamTicket},
+        bounds, cell_name,
+        json::{Empty, accounts, cluster::LedCells, markets, stats::Stats, streams::StreamTicket},
         problem::Problem,
     },
 };
@@ -80,20 +78,16 @@ impl Api {
                 authenticated(context)?.revoke_tokens(owner).await?;
                 Ok(Reply::json(200, &Empty {}))
             }
-            Special::Settle | Special::Resettle => {
-                let (context, market) = (authenticated(context)?, input.market()?);
-                let (named, reference) = input.json::<markets::Settle>()?.named().map_err(Problem::invalid)?;
-                let reference = input.reference(reference);
-                let result = match named {
-                    markets::Named::Result(result) => result,
-                    markets::Named::Winners(winners) => outright(context, market, &winners).await?,
-                };
-                let mut request = match special {
-                    Special::Settle => api::Request::Settle { market, result, reference },
-                    _ => api::Request::Resettle { market, result, reference },
-                };
-                idempotency::apply(headers, &input, &mut request)?;
-                call::reply(context, answer, request, false, request_id).await
+            Special::Settle | Special::Resettle | Special::RemoveRunner => {
+                let call = results::Call { context: authenticated(context)?, input: &input, headers, request_id };
+                match special {
+                    Special::RemoveRunner => Box::pin(call.remove_runner()).await,
+                    _ => Box::pin(call.settle(special == Special::Resettle)).await,
+                }
+            }
+            Special::House => Box::pin(house::serve(self, authenticated(context)?, None, request_id)).await,
+            Special::SetHouseTerms => {
+                Box::pin(house::serve(self, authenticated(context)?, Some(&input), request_id)).await
             }
             Special::TurnInPlay => {
                 let (context, market) = (authenticated(context)?, input.market()?);
@@ -153,16 +147,13 @@ impl Api {
                 let caught_up = move |api: &Api| if is_strict { api.backend.caught_up() } else { Ok(()) };
                 Ok(health(self.inspect(move |api| api.backend.ready().and_then(|()| caught_up(api))).await))
             }
-            Special::Metrics => {
-                let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-                let format = accept::metrics_format(accept.unwrap_or_default());
-                let now = self.clock.monotonic_ns();
-                let text = self.inspect(move |api| {
-                    api.renew_worst_case();
-                    api.metrics.render(format, now, api.in_flight.now(), api.feeds.followed())
-                });
-                Ok(Reply::shared(format.media_type(), text.await))
+            Special::Metrics => Ok(Box::pin(metrics::reply(self, headers, address)).await),
+            Special::Leaders => {
+                let led = self.inspect(|api| api.backend.gauges()).await.cells.into_iter().filter(|cell| cell.leads);
+                let cells = led.filter_map(|cell| cell_name::parse(&cell.cell)).map(|cell| cell.0).collect();
+                Ok(Reply::json(200, &LedCells { cells }))
             }
+            Special::Settings => Ok(Reply::json(200, &self.inspect(|api| settings::describe(&*api.backend)).await)),
             Special::OpenApi => Ok(Reply::shared("application/json", openapi::JSON.clone())),
         }
     }
@@ -203,30 +194,9 @@ impl Api {
     }
 }
 
-async fn outright(
-    context: &mut RequestContext<'_>,
-    market: MarketId,
-    winners: &[RunnerId],
-) -> Result<MarketResult, Problem> {
-    if let Some(twice) = named_twice(winners) {
-        let message = format!("`winners` names runner {twice} twice; name each winner once.").into();
-        return Err(Problem { message, ..Problem::refused(Refusal::InvalidResult) });
-    }
-    let view = call::read_market(context, market).await?;
-    markets::outright(&view, winners).map_err(|unknown| {
-        let message = format!("The market has no runner {unknown}.").into();
-        Problem { message, ..Problem::refused(Refusal::InvalidRunner) }
-    })
-}
-
 fn health(state: Result<(), String>) -> Reply {
     match state {
         Ok(()) => Reply::text(StatusCode::OK, "text/plain", "ok\n"),
         Err(why) => Reply::text(StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{why}\n")),
     }
-}
-
-fn named_twice(runners: &[RunnerId]) -> Option<RunnerId> {
-    let mut seen = BTreeSet::new();
-    runners.iter().copied().find(|runner| !seen.insert(*runner))
 }

@@ -273,12 +273,15 @@ impl<'a> Session<'a> {
         let detailed = matches!(message, FromClient::CallDetailed { .. });
         match message {
             FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => {
-                match self.begin_call(request.spec().cost) {
+                match self.begin_call(
+                    request.spec().cost,
+                    matches!(request, Request::Cancel { .. } | Request::CancelAll { .. }),
+                ) {
                     Ok(context) => self.calls.push(call(self.api, context, id, request, detailed).boxed()),
                     Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
                 }
             }
-            FromClient::IssueToken { id, account } => match self.begin_call(1) {
+            FromClient::IssueToken { id, account } => match self.begin_call(1, false) {
                 Ok(context) => self.calls.push(issue_token(context, id, Principal::Account(account)).boxed()),
                 Err(error) => writer.push(&FromServer::Token { id, outcome: Err(error) }),
             },
@@ -295,20 +298,21 @@ impl<'a> Session<'a> {
     }
 
     /// As [`begin`](Self::begin), subject to the connection's limit on calls in flight.
-    fn begin_call(&self, cost: u32) -> Result<RequestContext<'a>, ApiError> {
+    fn begin_call(&self, cost: u32, is_cancel: bool) -> Result<RequestContext<'a>, ApiError> {
         if self.calls.len() >= self.api.limits.per_connection_max as usize {
             return Err(ApiError::Busy { retry_after_ms: 100 });
         }
-        self.begin(cost)
+        self.begin(cost, is_cancel)
     }
 
     /// Starts a request unless the node is draining. Charges it at once, so that a rate-limited call allocates no
     /// future and does not count against the connection's limit.
-    fn begin(&self, cost: u32) -> Result<RequestContext<'a>, ApiError> {
+    fn begin(&self, cost: u32, is_cancel: bool) -> Result<RequestContext<'a>, ApiError> {
         if self.api.stop.is_cancelled() {
             return Err(ApiError::Unavailable);
         }
         let mut context = RequestContext::resume(self.api, self.caller, self.api.new_id()).map_err(wire_error)?;
+        context.is_cancel = is_cancel;
         context.prepay(cost).map_err(wire_error)?;
         Ok(context)
     }
@@ -321,7 +325,7 @@ impl<'a> Session<'a> {
 
     /// Starts a subscription, which replaces any with the same id.
     fn follow(&mut self, id: u64, topic: Topic) -> Result<(), ApiError> {
-        let mut context = self.begin(1)?;
+        let mut context = self.begin(1, false)?;
         self.followed.remove(&id);
         if self.followed.len() >= FOLLOWED_MAX {
             return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));

@@ -10,13 +10,13 @@ use stakehold_actors::{
         oversight::{
             admin::{
                 Act, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, ApprovalId,
-                Decision, Deed, HOME, Policy, Role, Roles, Staff, StaffId, StaffView,
+                Decision, Deed, HOME, Policy, Role, Roles, Safeguards, Staff, StaffId, StaffView,
             },
             login::{Asker, Digest, Holder, UserName},
         },
-        types::Refusal,
+        types::{AccountId, Minor, Reference, Refusal},
     },
-    shell::permitted,
+    shell::{ACCOUNT_READERS, permitted},
 };
 use stakehold_raft::CellId;
 
@@ -79,10 +79,10 @@ impl Api {
     }
 
     /// Lets a caller who has set the policy rely on it. A cell that is down learns it when it returns.
-    async fn await_policy(&self, policy: Policy) {
+    async fn await_policy(&self, query: AdminQuery, expected: AdminOutcome) {
         let has_spread = async || {
-            let answers = self.read_all(&AdminQuery::Policy).await.unwrap_or_default();
-            answers.into_iter().flatten().all(|answer| answer == AdminOutcome::Policy(policy))
+            let answers = self.read_all(&query).await.unwrap_or_default();
+            answers.into_iter().flatten().all(|answer| answer == expected)
         };
         let wait = async {
             while !has_spread().await {
@@ -129,12 +129,24 @@ impl RequestContext<'_> {
         }
     }
 
-    pub async fn policy(&self) -> Result<Policy, CallError> {
+    /// Without safeguards if the cells' format has none.
+    pub async fn policy(&self) -> Result<(Policy, Option<Safeguards>), CallError> {
         self.require_role(Roles::ALL)?;
-        match self.api.read_admin(HOME, AdminQuery::Policy).await? {
-            AdminOutcome::Policy(policy) => Ok(policy),
+        let query = if self.api.is_upgraded() { AdminQuery::Rules } else { AdminQuery::Policy };
+        match self.api.read_admin(HOME, query).await? {
+            AdminOutcome::Rules(policy, safeguards) => Ok((policy, safeguards)),
+            AdminOutcome::Policy(policy) => Ok((policy, None)),
             _ => Err(ApiError::Unavailable.into()),
         }
+    }
+
+    /// By account.
+    pub async fn lost_withdrawals(&self) -> Result<Gathered<(AccountId, Reference, Minor)>, CallError> {
+        self.require_role(ACCOUNT_READERS)?;
+        let items = |outcome| if let AdminOutcome::LostWithdrawals(all) = outcome { all } else { Vec::new() };
+        let (mut all, is_complete) = self.api.gather(AdminQuery::LostWithdrawals, items).await?;
+        all.sort_by_key(|(account, ..)| *account);
+        Ok((all, is_complete))
     }
 
     /// Newest first. Staff see those that their roles can decide, and the readers of acts see all.
@@ -162,8 +174,9 @@ impl RequestContext<'_> {
         self.require_role(Roles::ALL)?;
         let roles = match self.principal() {
             Principal::Staff { roles, .. } => roles,
-            Principal::Operator if !approves => Roles::NONE,
-            Principal::Operator | Principal::Account(_) => return Err(ApiError::Forbidden.into()),
+            // The cell knows whether the policy lets the operator approve.
+            Principal::Operator => Roles::NONE,
+            Principal::Account(_) => return Err(ApiError::Forbidden.into()),
         };
         if approves {
             self.caller().require_fresh(self.api)?;
@@ -180,19 +193,18 @@ impl RequestContext<'_> {
     /// Under four eyes, approving a withdrawal needs a fresh login, as approving a proposal does.
     pub(super) async fn require_fresh_approver(&self, request: &Request) -> Result<(), CallError> {
         permitted(self.principal(), request)?;
-        match self.caller().require_fresh(self.api) {
-            Err(stale) if self.policy().await?.four_eyes => Err(stale.into()),
-            _ => Ok(()),
-        }
+        let Err(stale) = self.caller().require_fresh(self.api) else { return Ok(()) };
+        let (policy, safeguards) = self.policy().await?;
+        if policy.four_eyes || safeguards.is_some_and(|it| it.binds_staff) { Err(stale.into()) } else { Ok(()) }
     }
 
     pub async fn administer(&mut self, command: AdminCommand) -> Result<(), CallError> {
         self.require_role(Roles::of(command.role().as_slice()))?;
         self.confirm_token().await?;
-        if matches!(command, AdminCommand::SetPolicy(_) | AdminCommand::SetRoles { .. }) {
+        if matches!(command, AdminCommand::SetPolicy(_) | AdminCommand::SetRules(..) | AdminCommand::SetRoles { .. }) {
             self.caller().require_fresh(self.api)?;
         }
-        if let AdminCommand::SetPolicy(policy) = &command {
+        if let AdminCommand::SetPolicy(policy) | AdminCommand::SetRules(policy, _) = &command {
             policy.validate().map_err(ApiError::from)?;
         }
         if matches!(command, AdminCommand::SetPolicy(_) | AdminCommand::SetStanding { .. }) {
@@ -201,7 +213,12 @@ impl RequestContext<'_> {
         let (actor, reason) = (self.principal().actor(), self.reason.clone());
         self.api.backend.admin(AdminRequest::Change { actor, reason, command: Box::new(command.clone()) }).await?;
         match command {
-            AdminCommand::SetPolicy(policy) => self.api.await_policy(policy).await,
+            AdminCommand::SetPolicy(policy) => {
+                self.api.await_policy(AdminQuery::Policy, AdminOutcome::Policy(policy)).await
+            }
+            AdminCommand::SetRules(policy, safeguards) => {
+                self.api.await_policy(AdminQuery::Rules, AdminOutcome::Rules(policy, Some(safeguards))).await;
+            }
             AdminCommand::SetRoles { staff, .. }
             | AdminCommand::DisableStaff { staff }
             | AdminCommand::RevokeServiceKey { key: staff } => {
@@ -216,6 +233,11 @@ impl RequestContext<'_> {
             | AdminCommand::AddServiceKey { .. }
             | AdminCommand::FeedHeartbeat { .. }
             | AdminCommand::SetIdentity { .. }
+            | AdminCommand::AddCountedKey(..)
+            | AdminCommand::Claim(_)
+            | AdminCommand::Allow(..)
+            | AdminCommand::DismissNews { .. }
+            | AdminCommand::DismissLostWithdrawal { .. }
             | AdminCommand::Note(_) => {}
         }
         Ok(())

@@ -51,7 +51,6 @@ use super::{
 use crate::{
     config::{access::Access, origins::Origins},
     protocol::bounds,
-    protocol::json::payments::ClusterCurrency,
     sys::threads::{Threads, hop},
 };
 
@@ -120,10 +119,6 @@ pub struct Api {
     pub(super) site: OnceLock<Site>,
     /// Set by [`Api::use_payments`].
     pub(super) payments: OnceLock<Arc<dyn PaymentSource>>,
-    /// Set on a real node.
-    pub(crate) currency: OnceLock<ClusterCurrency>,
-    /// The setting `payments.staff_payouts`. Set on a real node.
-    pub(crate) staff_payouts: OnceLock<bool>,
     /// Set on a real node that `stakehold serve` runs.
     pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
@@ -176,8 +171,6 @@ impl Api {
             ledger_log: LogService::default(),
             site: OnceLock::new(),
             payments: OnceLock::new(),
-            currency: OnceLock::new(),
-            staff_payouts: OnceLock::new(),
             founder: OnceLock::new(),
             stop,
             limits,

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use futures::{future::BoxFuture, stream::BoxStream};
+use stakehold_actors::shell::{Applied, settings::Electorate};
 use stakehold_actors::{
     api::{
         ApiError, BookView, Call, Details, MarketDelta, Principal, Response,
@@ -120,6 +121,19 @@ pub trait Backend: Send + Sync + 'static {
     /// The sportsbook's position in each local cell.
     fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         Vec::new()
+    }
+
+    /// The cluster's settings as this node applies them. With `None`, the defaults apply.
+    fn settings(&self) -> Option<Arc<Applied>> {
+        None
+    }
+
+    fn has_unwatched_staff(&self) -> bool {
+        false
+    }
+
+    fn electorate(&self) -> Electorate {
+        Electorate::default()
     }
 
     /// The cluster's key for stream tickets, once one has been issued.

@@ -51,6 +51,8 @@ pub(crate) struct RequestContext<'a> {
     slot: Option<(Permit<'a>, Option<Share>)>,
     token_confirmed: bool,
     is_resumed: bool,
+    /// Set by a front end before it charges anything, if the request can only cancel orders.
+    pub(in crate::frontend) is_cancel: bool,
     /// For the record of acts.
     pub(super) reason: String,
 }
@@ -145,6 +147,7 @@ impl<'a> RequestContext<'a> {
             slot: None,
             token_confirmed: false,
             is_resumed: false,
+            is_cancel: false,
             reason: String::new(),
         }
     }
@@ -158,10 +161,14 @@ impl<'a> RequestContext<'a> {
     }
 
     /// Whose limits the request counts against. Staff without a role may have shown only a password, so they get an
-    /// account's limits instead of the operator's, under a number that no account can have.
+    /// account's limits instead of the operator's, under a number that no account can have. An account's keys that cannot
+    /// trade share such a number too, so that they use up nothing that its bets and cancels need.
     pub fn payer(&self) -> Principal {
         match self.principal() {
             Principal::Staff { staff, roles: Roles::NONE } => Principal::Account(AccountId(1 << 60 | staff.0)),
+            Principal::Account(account) if self.caller.require_scope(Scope::Trade).is_err() => {
+                Principal::Account(AccountId(1 << 59 | account.0))
+            }
             principal => principal,
         }
     }
@@ -345,7 +352,7 @@ impl<'a> RequestContext<'a> {
 
     /// Charges the first `cost` requests of the next operation's cost now.
     pub fn prepay(&mut self, cost: u32) -> Result<(), CallError> {
-        self.api.bill(self.payer()).map_err(rate_limited)?;
+        self.api.bill(self.payer(), self.is_cancel).map_err(rate_limited)?;
         // A batch larger than the burst takes the whole bucket; it could never pass otherwise.
         let due = cost.min(self.api.limits.account_burst.max(1)).saturating_sub(self.prepaid);
         self.api.pay(self.payer(), due).map_err(rate_limited)?;
@@ -355,7 +362,7 @@ impl<'a> RequestContext<'a> {
 
     /// Declares that the request only reads, so that debt for its [work](super::work) blocks only reads.
     pub fn begin_read(&self) -> Result<(), CallError> {
-        self.api.bill(self.payer()).and_then(|()| self.api.bill_as_read()).map_err(rate_limited)
+        self.api.bill(self.payer(), self.is_cancel).and_then(|()| self.api.bill_as_read()).map_err(rate_limited)
     }
 
     /// Charges the rest of an operation's cost, and uses up the prepayment.

@@ -26,8 +26,6 @@ mod tests;
 pub mod tokens;
 mod turns;
 
-use std::sync::OnceLock;
-
 pub(crate) use stakehold_actors::domain::oversight::login::LoginView;
 use stakehold_actors::{
     api::ApiError,
@@ -60,7 +58,6 @@ pub(super) struct Logins {
     hasher: Hasher,
     addresses: Addresses,
     sessions: Sessions,
-    passkeys: OnceLock<Option<Passkeys>>,
     /// Each attempt counts as a failure until it finishes, so five at once would lock their own account.
     name_turns: Turns<1>,
     /// One address cannot fill the hashing queue.
@@ -145,8 +142,12 @@ impl Api {
         place.hash(password, salt).await
     }
 
-    fn passkeys(&self) -> Result<&Passkeys, ApiError> {
-        let passkeys = self.logins.passkeys.get_or_init(|| Passkeys::new(self.access().passkey_origin.as_ref()));
-        passkeys.as_ref().ok_or_else(|| ApiError::Invalid("This node's `passkey_origin` is unusable.".into()))
+    fn passkeys(&self) -> Result<Passkeys, ApiError> {
+        let passkeys = Passkeys::new(self.settings(|settings| settings.passkey_origin()).as_ref());
+        passkeys.ok_or_else(|| ApiError::Invalid("The cluster's `passkey_origin` is unusable.".into()))
+    }
+
+    fn check_new_password(&self, password: &str) -> Result<(), ApiError> {
+        passwords::check_new(password, self.settings(|settings| settings.refuses_common_passwords()))
     }
 }

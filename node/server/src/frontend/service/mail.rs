@@ -1,16 +1,24 @@
-//! Sends mail in the background, so that no request waits for the mail server. Unsent mail is lost when the node stops.
+//! Sends mail in the background, so that no request waits for the mail server. A requested link is lost when the node
+//! stops, and can be requested again. A [`Notice`] waits in its account's cell.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeSet, VecDeque},
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
-use futures::future::BoxFuture;
-use stakehold_actors::domain::{
-    money::decimals::Decimals,
-    oversight::login::{LoginAction, UserName},
-    types::{AccountId, Minor},
+use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+pub(super) use stakehold_actors::domain::oversight::notices::Notice;
+use stakehold_actors::{
+    api::ApiError,
+    domain::{
+        oversight::{
+            links,
+            login::{Asker, Holder, LoginAction, UserName},
+            person::PersonAction,
+        },
+        types::AccountId,
+    },
 };
 use tokio::sync::Semaphore;
 
@@ -25,6 +33,7 @@ const PAUSES_S: [u64; 7] = [2, 5, 15, 60, 120, 300, 600];
 /// Each recipient gets this many mails at once, and then one in this many seconds.
 const REQUESTED_PER_RECIPIENT: (u32, u32) = (8, 600);
 const NOTICES_PER_RECIPIENT: (u32, u32) = (20, 60);
+const NOTICE_POLL: Duration = Duration::from_millis(250);
 const DEV_LETTERS_MAX: usize = 100;
 
 pub(crate) struct Undelivered {
@@ -91,33 +100,8 @@ impl Mailer {
     }
 }
 
-/// Addresses that differ only in a `+tag` reach one mailbox.
 pub(super) fn mailbox(address: &UserName) -> u64 {
-    let (local, domain) = address.as_str().split_once('@').unwrap_or_default();
-    xxhash_rust::xxh3::xxh3_64(format!("{}@{domain}", local.split('+').next().unwrap_or(local)).as_bytes())
-}
-
-/// What an account's holder is told of.
-#[derive(Clone, Copy)]
-pub(super) enum Notice {
-    Password,
-    Factors,
-    Key,
-    Reset,
-    Withdrawal(Minor),
-}
-
-impl Notice {
-    pub fn of(action: &LoginAction) -> Option<Self> {
-        match action {
-            LoginAction::SetPassword { .. } => Some(Self::Password),
-            LoginAction::AddFactor { .. } | LoginAction::RemoveFactor { .. } | LoginAction::SetRecoveryCodes(_) => {
-                Some(Self::Factors)
-            }
-            LoginAction::AddKey { .. } => Some(Self::Key),
-            _ => None,
-        }
-    }
+    xxhash_rust::xxh3::xxh3_64(links::mailbox(address).as_bytes())
 }
 
 impl Api {
@@ -136,11 +120,9 @@ impl Api {
         let (api, written) = (self.shared(), write(self.shared()));
         tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
             let (Some((to, subject, text)), Some(mailer)) = (written.await, &api.site().mailer) else { return };
-            let (site, counts) = (&api.site().settings.site, api.metrics.site());
-            let help = if site.help_url.is_empty() { String::new() } else { format!("\nHelp: {}", site.help_url) };
-            let (subject, text) = (format!("{}: {subject}", site.name), format!("{text}\n\n{}{help}\n", site.name));
+            let counts = api.metrics.site();
             counts.mails_waiting.fetch_add(1, Relaxed);
-            match mailer.deliver(&Letter { to: to.as_str().into(), subject, text }).await {
+            match mailer.deliver(&api.letter((to, subject, text))).await {
                 Ok(()) => counts.mails_sent.fetch_add(1, Relaxed),
                 Err(failure) => {
                     tracing::warn!(why = failure.why, "a mail could not be sent");
@@ -152,28 +134,79 @@ impl Api {
         }));
     }
 
-    /// Does nothing for an account that has confirmed no address.
+    fn letter(&self, (to, subject, text): (UserName, &str, String)) -> Letter {
+        let site = &self.site().settings.site;
+        let help = if site.help_url.is_empty() { String::new() } else { format!("\nHelp: {}", site.help_url) };
+        let (subject, text) = (format!("{}: {subject}", site.name), format!("{text}\n\n{}{help}\n", site.name));
+        Letter { to: to.as_str().into(), subject, text }
+    }
+
+    /// Sends a notice from this node's memory, as long as the cells' format cannot keep it.
     pub(super) fn notify(&self, account: AccountId, notice: Notice) {
-        self.send_mail(Kind::Notice, account.0, async move |api| {
-            let to = api.person(account).await.ok()?.details?.email;
-            let (subject, what) = match notice {
-                Notice::Password => ("your password was changed", "A new password was set.".into()),
-                Notice::Factors => {
-                    ("your sign-in was changed", "The second factors or recovery codes were changed.".into())
+        if !self.is_upgraded() {
+            self.send_mail(Kind::Notice, account.0, async move |api| api.word(account, notice).await.ok()?);
+        }
+    }
+
+    /// `None` for an account that has no address.
+    async fn word(
+        &self,
+        account: AccountId,
+        notice: Notice,
+    ) -> Result<Option<(UserName, &'static str, String)>, ApiError> {
+        let (subject, what) = match notice {
+            Notice::Password => ("your password was changed", "A new password was set.".into()),
+            Notice::Factors => {
+                ("your sign-in was changed", "The second factors or recovery codes were changed.".into())
+            }
+            Notice::Key => ("a key was added", "A key for programs was added.".into()),
+            Notice::Reset => ("your login was reset", "Our staff were asked to reset the login.".into()),
+            Notice::Withdrawal(amount) => {
+                let amount = self.settings(|settings| settings.decimals()).format(amount.0);
+                ("a withdrawal was requested", format!("A withdrawal of {amount} {} was requested.", self.currency()))
+            }
+        };
+        let advice = "If you did not ask for this, change your password and contact us at once.";
+        let text = format!("This is about your account {account}.\n\n{what}\n\n{advice}");
+        Ok(self.person(account).await?.details.map(|details| (details.email, subject, text)))
+    }
+
+    /// Sends the notices that `waiting` lists, each until the mail server takes it or refuses it for good. A notice can
+    /// be sent twice if the node stops just then.
+    pub(crate) async fn send_notices(self: Arc<Self>, waiting: impl Fn() -> Vec<(AccountId, u64, Notice)>) {
+        let Some(mailer) = &self.site().mailer else { return };
+        let (mut sending, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
+        let (mut polls, counts) = (tokio::time::interval(NOTICE_POLL), self.metrics.site());
+        loop {
+            tokio::select! {
+                Some(account) = sending.next() => drop(busy.remove(&account)),
+                _ = polls.tick() => {}
+            }
+            let found = waiting();
+            counts.notices_waiting.store(found.len() as u64, Relaxed);
+            for (account, at, notice) in found {
+                let is_due = busy.len() < WAITING_MAX && !busy.contains(&account);
+                if is_due && mailer.limits[Kind::Notice as usize].1.take(account.0, self.monotonic_ms()).is_ok() {
+                    busy.insert(account);
+                    sending.push(self.send_notice(mailer, account, at, notice).map(move |_| account));
                 }
-                Notice::Key => ("a key was added", "A key for programs was added.".into()),
-                Notice::Reset => ("your login was reset", "Our staff were asked to reset the login.".into()),
-                Notice::Withdrawal(amount) => {
-                    let currency = api.currency.get().cloned().unwrap_or_default();
-                    let amount = Decimals::new(currency.decimals).unwrap_or(Decimals::TWO).format(amount.0);
-                    (
-                        "a withdrawal was requested",
-                        format!("A withdrawal of {amount} {} was requested.", currency.currency),
-                    )
+            }
+        }
+    }
+
+    /// After an error the notice still waits.
+    async fn send_notice(&self, mailer: &Mailer, account: AccountId, at: u64, notice: Notice) -> Result<(), ApiError> {
+        if let Some(words) = self.word(account, notice).await? {
+            match mailer.deliver(&self.letter(words)).await {
+                Ok(()) => self.metrics.site().mails_sent.fetch_add(1, Relaxed),
+                Err(failure) if failure.is_final => {
+                    tracing::warn!(why = failure.why, "a mail could not be sent");
+                    self.metrics.site().mails_failed.fetch_add(1, Relaxed)
                 }
+                Err(_) => return Err(ApiError::Unavailable),
             };
-            let advice = "If you did not ask for this, change your password and contact us at once.";
-            Some((to, subject, format!("This is about your account {account}.\n\n{what}\n\n{advice}")))
-        });
+        }
+        let sent = LoginAction::Person(PersonAction::Notified(at));
+        self.change_login(Holder::Account(account), Asker::Node, sent).await.map(drop)
     }
 }

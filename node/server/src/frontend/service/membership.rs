@@ -25,6 +25,8 @@ pub(crate) struct Membership {
     pub ca: Vec<u8>,
     /// The settings that a new node takes over from this one.
     pub settings: BTreeMap<String, String>,
+    /// Those that it also takes over while the cluster has none in force.
+    pub votes: BTreeMap<String, String>,
 }
 
 impl Membership {
@@ -38,7 +40,7 @@ impl Membership {
     }
 
     /// Records a new join token, and returns its text.
-    pub async fn create_token(&self, token: JoinToken) -> Result<String, Refusal> {
+    pub async fn create_token(&self, token: JoinToken, has_settings: bool) -> Result<String, Refusal> {
         let mut secret = [0; 32];
         secret.chunks_mut(8).for_each(|part| part.copy_from_slice(&self.entropy.next_u64().to_le_bytes()));
         let (role, change) = (token.role, Change::AddToken(secret_hash(&secret), token));
@@ -55,7 +57,9 @@ impl Membership {
         self.change(change, false).await?;
         // The poll takes the new topology to the signers.
         self.overview().await;
-        Ok(JoinTokenText { secret, role, seeds, ca: self.ca.clone(), settings: self.settings.clone() }.encode())
+        let mut settings = self.settings.clone();
+        settings.extend(self.votes.clone().into_iter().filter(|_| !has_settings));
+        Ok(JoinTokenText { secret, role, seeds, ca: self.ca.clone(), settings }.encode())
     }
 }
 

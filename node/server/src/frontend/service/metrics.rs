@@ -22,7 +22,7 @@ use std::{
     fmt,
     sync::{
         Arc, Mutex, OnceLock, PoisonError,
-        atomic::{AtomicI64, AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -50,7 +50,14 @@ pub struct Metrics {
     counts: Arc<Counts>,
     registry: Mutex<Registry>,
     /// The last rendering in each format, with its monotonic time in nanoseconds.
-    cache: Mutex<BTreeMap<Format, (u64, Bytes)>>,
+    cache: Mutex<BTreeMap<(Format, Audience), (u64, Bytes)>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Audience {
+    Public,
+    /// Also gets the [business figures](Counts::business).
+    Auditor,
 }
 
 /// How long a rendering is reused. Rendering takes about 0.3 ms, and the endpoint is unauthenticated.
@@ -76,6 +83,8 @@ struct Counts {
     native: [AtomicU64; 2],
     in_flight: AtomicU64,
     feeds: AtomicU64,
+    /// Set for each rendering.
+    shows_business: AtomicBool,
     logins: logins::LoginMetrics,
     site: site::SiteMetrics,
     cash_outs: cash_outs::CashOutMetrics,
@@ -122,6 +131,7 @@ impl Metrics {
             native: Default::default(),
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
+            shows_business: AtomicBool::new(false),
             logins: logins::LoginMetrics::default(),
             site: site::SiteMetrics::default(),
             cash_outs: cash_outs::CashOutMetrics::default(),
@@ -218,17 +228,24 @@ impl Metrics {
 
     /// All metrics as OpenMetrics text, possibly cached. `now` is monotonic time in nanoseconds.
     pub fn text(&self, now: u64, in_flight: usize, feeds: usize) -> Bytes {
-        self.render(Format::OpenMetrics, now, in_flight, feeds)
+        self.render((Format::OpenMetrics, Audience::Auditor), now, in_flight, feeds)
     }
 
     /// As [`Metrics::text`], in any format.
-    pub(crate) fn render(&self, format: Format, now: u64, in_flight: usize, feeds: usize) -> Bytes {
+    pub(crate) fn render(
+        &self,
+        key @ (format, audience): (Format, Audience),
+        now: u64,
+        in_flight: usize,
+        feeds: usize,
+    ) -> Bytes {
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        match cache.get(&format) {
+        match cache.get(&key) {
             Some((at, text)) if now < at + CACHE_TTL_NS => text.clone(),
             _ => {
+                self.counts.shows_business.store(audience == Audience::Auditor, Ordering::Relaxed);
                 let text = Bytes::from(format.convert(self.encode(in_flight, feeds)));
-                cache.insert(format, (now, text.clone()));
+                cache.insert(key, (now, text.clone()));
                 text
             }
         }
@@ -279,6 +296,22 @@ impl Encoder<'_> {
         })
     }
 
+    fn cell_gauges(&mut self, name: &str, help: &str, counts: &[(CellId, u64)]) -> fmt::Result {
+        self.family(name, help, MetricType::Gauge, None, &|encoder| {
+            counts.iter().try_for_each(|(cell, count)| {
+                encoder.encode_family(&[("cell", cell.to_string())])?.encode_gauge(&signed(*count))
+            })
+        })
+    }
+
+    fn cell_counters(&mut self, name: &str, help: &str, counts: &[(CellId, u64)]) -> fmt::Result {
+        self.family(name, help, MetricType::Counter, None, &|encoder| {
+            counts.iter().try_for_each(|(cell, count)| {
+                encoder.encode_family(&[("cell", cell.to_string())])?.encode_counter::<NoLabelSet, _, u64>(count, None)
+            })
+        })
+    }
+
     fn by_cell(&mut self, name: &str, help: &str, gauges: &Gauges, value: fn(&CellGauges) -> i64) -> fmt::Result {
         self.family(name, help, MetricType::Gauge, None, &|encoder| {
             for cell in &gauges.cells {
@@ -295,80 +328,82 @@ fn signed(value: u64) -> i64 {
 
 impl Collector for Counts {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let mut to = Encoder(encoder);
+        let (mut to, gauges) = (Encoder(encoder), self.backend.gauges());
         self.front(&mut to)?;
         let work_refusals = self.work_refusals.load(Ordering::Relaxed);
         to.counter("work_refusals", "Requests refused because their sender owes processor time", work_refusals)?;
         self.logins.encode(&mut to)?;
-        self.site.encode(&mut to)?;
-        self.cash_outs.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
         self.forecast.encode(&mut to)?;
         self.backup.encode(&mut to)?;
         self.ledger_log.encode(&mut to)?;
-        self.payments.encode(&mut to)?;
-        self.worst_case.encode(&mut to)?;
         self.otlp.get().map_or(Ok(()), |otlp| otlp.encode(&mut to))?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;
         }
         streams::journals(&mut to, &self.backend.journal_sizes())?;
-        node(&mut to, &self.backend.gauges())?;
+        node(&mut to, &gauges)?;
         self.backend.key_usage().map_or(Ok(()), |usage| encryption::encode(&mut to, &usage))?;
         if let Some(topology) = self.backend.topology() {
             groups(&mut to, &topology)?;
             self.members.encode(&mut to, &topology)?;
         }
-        sportsbook::encode(&mut to, &self.backend.house_totals())?;
-        let integrity = self.backend.integrity_counts();
-        let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
         let feeds = self.backend.feed_counts();
-        let (armed, expiries): (_, Vec<_>) = feeds.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
-        let corrections = self.backend.correction_counts();
-        let (made, debts) = corrections.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
-        for (name, help, counts) in [
-            ("feed_expiries", "Heartbeats of service keys that expired", expiries),
-            ("corrections", "Corrections of bets, tickets and non-runners, and write-offs", made),
-        ] {
-            to.family(name, help, MetricType::Counter, None, &|encoder| {
-                for (cell, count) in &counts {
-                    let labels = [("cell", cell.to_string())];
-                    encoder.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(count, None)?;
-                }
-                Ok(())
-            })?;
-        }
-        for (name, help, counts) in [
-            ("identities_pending", "Identities that wait for staff or the provider", self.backend.identities_pending()),
-            ("correction_debts", "Debts from corrections that hold other accounts' gains", debts),
-            ("feed_heartbeats", "Service keys whose heartbeat is armed", armed),
-            ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
-            ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
-            ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),
-            ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),
-            ("withdrawal_holds", "Cases that hold an account's withdrawals", nth(1)),
-            ("accounts_excluded", "Accounts with a running time-out or self-exclusion", nth(2)),
-        ] {
-            to.family(name, help, MetricType::Gauge, None, &|encoder| {
-                for (cell, count) in &counts {
-                    encoder.encode_family(&[("cell", cell.to_string())])?.encode_gauge(&signed(*count))?;
-                }
-                Ok(())
-            })?;
-        }
+        let (armed, expiries): (Vec<_>, Vec<_>) = feeds.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
+        to.cell_counters("feed_expiries", "Heartbeats of service keys that expired", &expiries)?;
+        to.cell_gauges("feed_heartbeats", "Service keys whose heartbeat is armed", &armed)?;
+        let in_memory = self.backend.orders_in_memory();
+        to.cell_gauges("orders_in_memory", "Orders that have not moved to the archive", &in_memory)?;
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
             for (actor, count) in self.backend.actor_restarts() {
                 encoder.encode_family(&[("actor", actor)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
             }
             Ok(())
         })?;
+        let disputed = super::settings::describe(&*self.backend).disputed() as i64;
+        to.gauge("settings_disputed", "Cluster settings for which a storage node names another value", disputed)?;
+        let shows_business = self.shows_business.load(Ordering::Relaxed);
+        to.gauge("business_figures", "1 if this answer has the figures on money and customers", shows_business.into())?;
+        if shows_business {
+            self.business(&mut to, &gauges)?;
+        }
         let ready = i64::from(self.backend.ready().is_ok());
         to.gauge("ready", "Whether clients should be sent here", ready)
     }
 }
 
 impl Counts {
+    /// The figures on money, customers and staff.
+    fn business(&self, to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
+        self.site.encode(to)?;
+        self.cash_outs.encode(to)?;
+        self.payments.encode(to)?;
+        self.worst_case.encode(to)?;
+        sportsbook::encode(to, &self.backend.house_totals())?;
+        to.by_cell("money_in_flight", "Minor units between cells", gauges, |cell| cell.in_flight)?;
+        to.by_cell("owed", "Minor units that accounts owe", gauges, |cell| cell.owed)?;
+        let help = "1 if an upgrade has left staff without four eyes, and the operator has not chosen since";
+        to.gauge("staff_unwatched", help, self.backend.has_unwatched_staff().into())?;
+        let integrity = self.backend.integrity_counts();
+        let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
+        let corrections = self.backend.correction_counts();
+        let (made, debts): (Vec<_>, _) = corrections.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
+        to.cell_counters("corrections", "Corrections of bets, tickets and non-runners, and write-offs", &made)?;
+        for (name, help, counts) in [
+            ("identities_pending", "Identities that wait for staff or the provider", self.backend.identities_pending()),
+            ("correction_debts", "Debts from corrections that hold other accounts' gains", debts),
+            ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
+            ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),
+            ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),
+            ("withdrawal_holds", "Cases and lost withdrawals that hold an account's withdrawals", nth(1)),
+            ("accounts_excluded", "Accounts with a running time-out or self-exclusion", nth(2)),
+        ] {
+            to.cell_gauges(name, help, &counts)?;
+        }
+        Ok(())
+    }
+
     fn front(&self, to: &mut Encoder<'_>) -> fmt::Result {
         to.family("http_requests", "Requests answered", MetricType::Counter, None, &|encoder| {
             for (at, classes) in self.responses.iter().enumerate() {
@@ -459,9 +494,7 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
         }
         Ok(())
     })?;
-    to.by_cell("money_in_flight", "Minor units between cells", gauges, |cell| cell.in_flight)?;
     to.by_cell("conservation", "Sum of a cell's books; anything but 0 is a bug", gauges, |cell| cell.conservation)?;
-    to.by_cell("owed", "Minor units that accounts owe", gauges, |cell| cell.owed)?;
     to.by_cell("halted", "1 if the replica stopped on an entry", gauges, |cell| i64::from(cell.halted))?;
     to.by_cell("format", "Format of what the cell writes and does", gauges, |cell| i64::from(cell.format))?;
     to.family("trouble", "1 if it keeps the node from leading well", MetricType::Gauge, None, &|encoder| {

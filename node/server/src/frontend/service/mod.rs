@@ -19,6 +19,7 @@
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
+//! - [`settings`]: the cluster's settings.
 //! - [`membership`]: lists and changes the cluster's members.
 //! - [`forecast`], [`backup`], [`founding`]: access to the traffic forecast, the backup and `stakehold found`.
 //! - [`ledger_log`]: access to checkpoints, tiles and receipts.
@@ -55,6 +56,7 @@ pub(crate) mod payments;
 pub(crate) mod public_markets;
 pub(crate) mod request_id;
 mod service_keys;
+pub(super) mod settings;
 pub(crate) mod site;
 mod ticket;
 pub(crate) mod unread;

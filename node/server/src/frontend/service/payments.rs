@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use hyper::HeaderMap;
-use stakehold_actors::domain::money::payments::{PaymentStatus, Provider, Terms};
+use stakehold_actors::domain::money::payments::{PaymentStatus, Provider};
 
 use super::Api;
 use crate::protocol::json::payments::PaymentReconciliation;
@@ -17,8 +17,6 @@ pub(crate) const RECONCILE_DAYS_MAX: u32 = 400;
 
 /// Checks no rights.
 pub(crate) trait PaymentSource: Send + Sync + 'static {
-    fn terms(&self) -> Terms;
-
     /// Verifies a webhook, fetches the payment that it names, and commits what the provider says.
     fn webhook(
         self: Arc<Self>,

@@ -16,6 +16,7 @@ use stakehold_actors::{
 
 use super::{CallError, RequestContext, login::tokens};
 use crate::protocol::bounds;
+use stakehold_actors::domain::types::Minor;
 
 /// How long a heartbeat waits for a cell, unless half its timeout is shorter. A cell that is down must not keep the
 /// feed from renewing the others.
@@ -34,12 +35,25 @@ impl RequestContext<'_> {
         }
     }
 
+    /// The keys that have a threshold of their own.
+    pub async fn key_thresholds(&self) -> Result<Vec<(StaffId, Minor)>, CallError> {
+        self.require_role(Roles::ALL)?;
+        if !self.api.is_upgraded() {
+            return Ok(Vec::new());
+        }
+        match self.api.read_admin(HOME, AdminQuery::KeyThresholds).await? {
+            AdminOutcome::KeyThresholds(all) => Ok(all),
+            _ => Err(ApiError::Unavailable.into()),
+        }
+    }
+
     /// The key's number and text, and the approval that it waits for.
     pub async fn add_service_key(
         &mut self,
         name: &str,
         roles: Roles,
         grant: Grant,
+        daily_threshold: Option<Minor>,
     ) -> Result<(StaffId, String, Option<ApprovalId>), CallError> {
         self.require_role(Roles::of(&[Role::Admin]))?;
         self.caller().require_fresh(self.api)?;
@@ -56,7 +70,13 @@ impl RequestContext<'_> {
         let free: Vec<StaffId> = StaffId::keys_of(self.principal().actor()).filter(is_free).collect();
         let key = free[self.api.entropy.next_u64() as usize % free.len()];
         let (text, hash) = tokens::generate(tokens::API_KEY, Holder::Staff(key), &*self.api.entropy);
-        match self.administer(AdminCommand::AddServiceKey { key, name: name.trim().into(), roles, hash, grant }).await {
+        let mut command = AdminCommand::AddServiceKey { key, name: name.trim().into(), roles, hash, grant };
+        if self.api.is_upgraded() {
+            command = AdminCommand::AddCountedKey(Box::new(command), daily_threshold);
+        } else if daily_threshold.is_some() {
+            return Err(invalid("`daily_threshold` needs format 13; upgrade every node."));
+        }
+        match self.administer(command).await {
             Err(CallError::Api(ApiError::ApprovalRequired { approval })) => Ok((key, text, Some(approval))),
             outcome => outcome.map(|()| (key, text, None)),
         }

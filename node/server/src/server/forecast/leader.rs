@@ -25,12 +25,12 @@ const SCAN_PAUSE_FACTOR: u32 = 100;
 const SCAN_PAUSE_MIN: Duration = Duration::from_secs(15);
 const SCAN_PAUSE_MAX: Duration = Duration::from_secs(300);
 
-pub async fn run(store: Store, settings: Settings) {
+pub async fn run(store: Store) {
     loop {
         sleep(TICK).await;
         if store.is_leader() && store.kernel.exchange.knows_tokens() && store.may_write() {
             // A scan waits for every cell, and must not hold up the decisions.
-            let (found, events) = watch::channel(Vec::new());
+            let ((found, events), settings) = (watch::channel(Vec::new()), super::settings(&store));
             tokio::select! {
                 () = plan(&store, settings, events) => {}
                 () = scan(&store, settings, found) => {}
@@ -39,10 +39,10 @@ pub async fn run(store: Store, settings: Settings) {
     }
 }
 
-/// Returns when this node no longer leads.
+/// Returns when this node no longer leads, or the settings change.
 async fn plan(store: &Store, settings: Settings, mut events: watch::Receiver<Vec<Event>>) {
     let mut planner = Planner::new(settings);
-    while store.is_leader() {
+    while store.is_leader() && super::settings(store) == settings {
         if events.has_changed().unwrap_or(false) {
             planner.set_events(events.borrow_and_update().clone());
         }

@@ -30,7 +30,10 @@ use self::{
     store::Store,
 };
 use super::kernel::Kernel;
-use crate::{config::forecast::Forecast as Settings, frontend::service::Api};
+use crate::{
+    config::{cluster::Shared, forecast::Forecast as Settings},
+    frontend::service::Api,
+};
 
 /// Time between samples of the load, and between the leader's decisions.
 const TICK: Duration = Duration::from_secs(1);
@@ -39,11 +42,15 @@ const TICK: Duration = Duration::from_secs(1);
 pub const NODE_SPACES: [&str; 2] = [Report::SPACE, Plan::SPACE];
 
 /// Starts the forecast on the working thread. It ends when the front ends stop.
-pub fn start(kernel: &Kernel, api: &Arc<Api>, settings: Settings) {
+pub fn start(kernel: &Kernel, api: &Arc<Api>) {
     let store = Store { kernel: kernel.clone(), clock: api.clock.clone() };
-    api.use_forecast(Arc::new(Source { store: store.clone(), settings }));
+    api.use_forecast(Arc::new(Source { store: store.clone() }));
     tokio::spawn(api.stop.clone().run_until_cancelled_owned(reporter::run(store.clone(), api.clone())));
-    tokio::spawn(api.stop.clone().run_until_cancelled_owned(leader::run(store, settings)));
+    tokio::spawn(api.stop.clone().run_until_cancelled_owned(leader::run(store)));
+}
+
+fn settings(store: &Store) -> Settings {
+    Shared(&store.kernel.exchange.settings().settings).forecast()
 }
 
 /// The members that are not leaving.

@@ -27,7 +27,6 @@ const POLL_PAUSE: Duration = Duration::from_millis(10);
 #[derive(Clone)]
 pub struct Source {
     pub store: Store,
-    pub settings: Settings,
 }
 
 impl ForecastSource for Source {
@@ -38,7 +37,7 @@ impl ForecastSource for Source {
     }
 
     fn view(&self, minutes: u64) -> BoxFuture<'static, Result<Forecast, ApiError>> {
-        let Self { store, settings } = self.clone();
+        let (store, settings) = (self.store.clone(), super::settings(&self.store));
         hop::call(async move {
             let (now_ms, current) = (store.clock.now_ms(), current_nodes(&store.kernel));
             store.read(|meta| view(meta, settings, now_ms, current, minutes))

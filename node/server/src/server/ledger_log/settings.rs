@@ -20,7 +20,6 @@ pub(in crate::server) struct Settings {
     pub(super) quorum: usize,
     /// Holds the tree files.
     pub(super) directory: PathBuf,
-    pub(super) trims_journal: bool,
 }
 
 impl Settings {
@@ -45,8 +44,7 @@ impl Settings {
         if quorum > witnesses.len() {
             return Err(format!("`log.witness_quorum` is {quorum}, and `log.witnesses` names {}.", witnesses.len()));
         }
-        let (directory, trims_journal) = (config.data.join(TREES), config.journal_keep_days.is_some());
-        Ok(Self { key: key.transpose()?, witnesses, quorum, directory, trims_journal })
+        Ok(Self { key: key.transpose()?, witnesses, quorum, directory: config.data.join(TREES) })
     }
 
     /// Checks that this node would open the log of a cell that it leads.
@@ -56,7 +54,7 @@ impl Settings {
             _ if self.key.is_none() => Err(LogError::without_key()),
             LogReplica { end: None, .. } => off("the cell has no journal before format 11"),
             LogReplica { has_whole_journal: false, .. } => off("the cell's journal was trimmed"),
-            _ if self.trims_journal => off("`journal_keep_days` is set"),
+            LogReplica { trims_journal: Some(true), .. } => off("`journal_keep_days` is set"),
             _ => Ok(()),
         }
     }

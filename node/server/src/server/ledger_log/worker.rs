@@ -119,17 +119,18 @@ impl Worker {
         loop {
             let views = shared.link.replicas(cells).await;
             self.logs.borrow_mut().retain(|cell, _| views.binary_search_by_key(cell, |(cell, _)| *cell).is_ok());
+            let trims_journal = views.iter().any(|(_, view)| view.trims_journal == Some(true));
             for (cell, view) in views {
                 if let Some(secret) = view.log.secret {
                     self.follow(cell, secret, &view);
-                } else if view.leads && shared.settings.may_open(&view).is_ok() {
+                } else if view.leads && view.trims_journal.is_some() && shared.settings.may_open(&view).is_ok() {
                     shared.link.open(cell, SaltSecret(random_bytes(&SystemEntropy))).await;
                 }
             }
             let publishers = cells.all().filter_map(|cell| self.publisher(cell));
             let current_at_ns = publishers.map(|publisher| publisher.current_at_ns.get()).min();
             shared.counts.current_at_ns.store(current_at_ns.unwrap_or(0), Relaxed);
-            if shared.settings.trims_journal && !has_warned && !self.logs.borrow().is_empty() {
+            if trims_journal && !has_warned && !self.logs.borrow().is_empty() {
                 tracing::warn!("`journal_keep_days` has no effect on a cell whose ledger log is open");
                 has_warned = true;
             }

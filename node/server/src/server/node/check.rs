@@ -41,12 +41,12 @@ pub async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());
     let (http, exchange) = (listen(config.listen_http).await, exchange_ports::open(config).await);
-    for bound in [http.map(drop), quic.map(drop), exchange.map(drop)] {
+    for bound in [http.map(drop), quic.map(drop), exchange.map(drop), super::listen_for_metrics(config).await.map(drop)]
+    {
         match bound {
             // A configuration is often checked before a restart, while the node still holds its ports.
             Err(StartError::HttpTaken { .. } | StartError::Mesh(MeshError::Taken { .. })) if holder.is_some() => {}
-            Err(StartError::ExchangeBind { error, .. }) if holder.is_some() && error.kind() == ErrorKind::AddrInUse => {
-            }
+            Err(StartError::Bind { error, .. }) if holder.is_some() && error.kind() == ErrorKind::AddrInUse => {}
             bound => bound?,
         }
     }

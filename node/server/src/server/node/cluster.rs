@@ -24,6 +24,7 @@ use crate::{
     },
     sys::{text, world::SystemEntropy},
 };
+use stakehold_actors::shell::settings::Ballot;
 
 /// Time for a removed node to save the topology that says so.
 const FAREWELL: Duration = Duration::from_millis(500);
@@ -61,28 +62,28 @@ pub(super) fn authority(
 pub(super) fn membership(config: &Config, cluster: &Arc<Cluster<Cell>>) -> Result<Membership, StartError> {
     let ca = CertificateDer::from_pem_slice(&read(&config.tls.ca)?).map_err(|e| StartError::Tls(e.to_string()))?;
     let (cluster, entropy) = (cluster.clone(), Arc::new(SystemEntropy));
-    Ok(Membership { cluster, entropy, ca: ca.to_vec(), settings: shared_settings(config) })
+    Ok(Membership { cluster, entropy, ca: ca.to_vec(), settings: local_settings(config), votes: votes(config) })
 }
 
-/// The settings that should be equal on all nodes, where they differ from the defaults.
-fn shared_settings(config: &Config) -> BTreeMap<String, String> {
-    let mut public = config.public.clone();
-    // Only `dev` registers without a mail server, and a node that joins it could not.
-    if public.mail.url.is_empty() {
-        public.registration.countries.clear();
-    }
+/// Only a node that has joined can have inherited settings.
+pub(super) fn ballot(config: &Config, founding: &FoundingRecord) -> Ballot {
+    let mut ballot = config.ballot.clone();
+    ballot.inherited.retain(|_| founding.joined.is_some());
+    ballot
+}
+
+/// The cluster's settings that this node names.
+fn votes(config: &Config) -> BTreeMap<String, String> {
+    let named = config.ballot.names.iter().filter(|name| Key::find(name).is_some_and(Key::is_of_cluster));
+    named.map(|name| (name.clone(), config.ballot.uses.text(name).to_owned())).collect()
+}
+
+/// The settings that a node which joins takes over, where they differ from the defaults.
+fn local_settings(config: &Config) -> BTreeMap<String, String> {
     let settings = [
-        ("default_non_runners", config.default_non_runners.name().to_owned()),
-        ("default_firm_delay", config.default_firm_delay.to_string()),
-        ("refuse_common_passwords", config.access.refuse_common_passwords.to_string()),
         ("limits.account_work_ms", config.limits.account_work_ms.to_string()),
         ("limits.resting_orders", config.limits.resting_orders.to_string()),
-        ("currency", config.exchange_api.currency.to_string()),
-        ("currency_decimals", config.currency_decimals.to_string()),
-        ("final_after_days", (config.final_after_ms.unwrap_or(0) / 86_400_000).to_string()),
-        ("journal_keep_days", config.journal_keep_days.unwrap_or(0).to_string()),
         ("trusted_proxies", Vec::from_iter(config.access.trusted_proxies.iter().map(ToString::to_string)).join(",")),
-        ("passkey_origin", config.access.passkey_origin.as_ref().map(ToString::to_string).unwrap_or_default()),
         // Not the keys, but a name: a node that joins must not store its data in the clear by oversight.
         ("encryption.key_file", if config.encryption.is_on() { KEY_FILE } else { "" }.to_owned()),
         ("log.witnesses", config.ledger_log.witnesses.clone()),
@@ -92,11 +93,7 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("payments.generic_url", config.payments.generic.url.clone().unwrap_or_default()),
         ("payments.stripe_secrets_file", secrets_path(&config.payments.stripe, "stripe.secrets")),
         ("payments.generic_secrets_file", secrets_path(&config.payments.generic, "generic.secrets")),
-        ("payments.approve_above", config.payments.approve_above.0.to_string()),
-        ("payments.instant_withdrawals", config.payments.instant_withdrawals.to_string()),
-        ("payments.approve_unplayed", config.payments.approve_unplayed.to_string()),
         ("payments.timeout_ms", config.payments.timeout.as_millis().to_string()),
-        ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
         ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),
         ("mesh.request_queue_bytes", config.mesh.request_queue_bytes.to_string()),
@@ -104,19 +101,11 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("raft.heartbeat_ms", config.raft.heartbeat_ms.to_string()),
         ("raft.election_min_ms", config.raft.election_min_ms.to_string()),
         ("raft.election_max_ms", config.raft.election_max_ms.to_string()),
-        ("forecast.lead_s", config.forecast.lead_s.to_string()),
-        ("forecast.quiet_s", config.forecast.quiet_s.to_string()),
-        ("forecast.headroom_percent", config.forecast.headroom_percent.to_string()),
-        ("forecast.storage_min", config.forecast.storage_min.to_string()),
-        ("forecast.storage_commands", config.forecast.storage_commands.to_string()),
-        ("forecast.edge_min", config.forecast.edge_min.to_string()),
-        ("forecast.edge_requests", config.forecast.edge_requests.to_string()),
-        ("forecast.edge_connections", config.forecast.edge_connections.to_string()),
     ];
     let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
-    let staff_payouts = config.payments.staff_payouts.map(|on| ("payments.staff_payouts", on.to_string()));
-    let all = settings.into_iter().chain(staff_payouts).chain(public.settings());
-    all.filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
+    let tls = config.named.contains("tls.http").then(|| ("tls.http", config.tls_http.to_string()));
+    let all = settings.into_iter().chain(config.public.settings()).filter(differs).chain(tls);
+    all.map(|(path, value)| (path.to_owned(), value)).collect()
 }
 
 /// The full path of a provider's secrets, which a node that joins must have too. `default` if the provider is off.

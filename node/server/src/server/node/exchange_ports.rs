@@ -31,5 +31,5 @@ pub(super) async fn open(config: &Config) -> Result<Option<Listeners>, StartErro
 
 async fn bind(setting: &'static str, address: Option<SocketAddr>) -> Result<Option<TcpListener>, StartError> {
     let Some(address) = address else { return Ok(None) };
-    TcpListener::bind(address).await.map(Some).map_err(|error| StartError::ExchangeBind { setting, address, error })
+    TcpListener::bind(address).await.map(Some).map_err(|error| StartError::Bind { setting, address, error })
 }

@@ -20,7 +20,7 @@ use hyper::HeaderMap;
 use stakehold_actors::{
     domain::money::{
         decimals::Decimals,
-        payments::{Currency, PaymentStatus, Provider, StaffTerms, Terms, is_plain_id},
+        payments::{PaymentStatus, Provider, is_plain_id},
     },
     shell::{
         Exchange,
@@ -54,7 +54,6 @@ trait Adapter: Client {
 
 /// The configured providers. There is at least one.
 pub(super) struct Providers {
-    pub terms: Terms,
     adapters: Vec<Arc<dyn Adapter>>,
 }
 
@@ -73,24 +72,17 @@ impl Providers {
         {
             adapters.push(Arc::new(generic::Generic(connection)));
         }
-        let Some(first) = adapters.first() else { return Ok(None) };
-        let currency = Currency::new(&config.exchange_api.currency).ok_or("`currency` is not three letters.")?;
-        let (own, standard) = (config.currency_decimals, Decimals::of(currency).places());
+        let Some((currency, own)) = config.ballot.uses.currency().filter(|_| !adapters.is_empty()) else {
+            return Ok(None);
+        };
+        let (own, standard) = (own.places(), Decimals::of(currency).places());
         if own != standard {
             return Err(format!(
                 "A payment provider counts {currency} with {standard} decimals, and `currency_decimals` is {own}. Set \
-                 `currency_decimals = {standard}` on every node, or remove the provider. The setting converts no \
-                 balance, so settle and empty the existing wallets first."
+                 `currency_decimals = {standard}` if the exchange has no money yet, or else remove the provider."
             ));
         }
-        let terms = Terms {
-            deposits: first.connection().provider,
-            withdrawals: settings.generic.url.as_ref().map(|_| Provider::Generic),
-            currency,
-            approve_above: settings.approve_above,
-            instant_withdrawals: settings.instant_withdrawals,
-        };
-        Ok(Some(Self { terms, adapters }))
+        Ok(Some(Self { adapters }))
     }
 }
 
@@ -108,12 +100,6 @@ struct Service {
     reconciled_at: Mutex<Option<u64>>,
 }
 
-pub(super) fn staff_terms(config: &Config) -> Option<StaffTerms> {
-    let currency =
-        Currency::new(&config.exchange_api.currency).filter(|_| config.payments.staff_payouts != Some(false))?;
-    Some(StaffTerms { currency, approve_above: config.payments.approve_above })
-}
-
 /// Adds the unfinished payments to the metrics.
 pub(super) fn measure(exchange: &Arc<Exchange>, api: &Api) {
     let (exchange, clock) = (exchange.clone(), api.clock.clone());
@@ -129,7 +115,7 @@ pub(super) fn measure(exchange: &Arc<Exchange>, api: &Api) {
 /// Starts the driver and the hourly reconciliation, and serves webhooks.
 pub(super) fn start(providers: Providers, exchange: &Arc<Exchange>, api: &Api) {
     let clients = providers.adapters.iter().map(|adapter| adapter.clone() as Arc<dyn Client>).collect();
-    let driver = Driver::new(exchange.clone(), clients, providers.terms.currency);
+    let driver = Driver::new(exchange.clone(), clients);
     let service = Arc::new(Service {
         providers,
         driver: driver.clone(),
@@ -169,10 +155,6 @@ impl Service {
 }
 
 impl PaymentSource for Service {
-    fn terms(&self) -> Terms {
-        self.providers.terms
-    }
-
     fn webhook(
         self: Arc<Self>,
         provider: Provider,

@@ -46,6 +46,10 @@ impl StoreArgs {
         self.location.open(Access { creates, uses_cloud_identity: self.cloud_identity })
     }
 
+    pub fn is_remote(&self) -> bool {
+        matches!(self.location, Location::S3 { .. })
+    }
+
     /// An empty value counts as absent, as in a node's settings.
     pub fn key_source(&self) -> Encryption {
         let given = |value: &Option<String>| value.clone().filter(|value| !value.is_empty());
@@ -78,7 +82,9 @@ impl StoreArgs {
     /// The error as one sentence, with advice where there is some.
     pub fn explain(&self, error: &BackupError) -> String {
         let advice = match error {
-            BackupError::OtherCluster => "; give each cluster a place of its own, also after a restore",
+            BackupError::OtherCluster | BackupError::WentBackwards { .. } => {
+                "; restore the exchange from it if its data was lost, or else give the cluster a place of its own"
+            }
             BackupError::OtherWriter { .. } => "; run one `backup run` for each place",
             BackupError::Newer { .. } => "; use the program that wrote it",
             BackupError::NoBase => "; let `backup run` finish it",

@@ -1,6 +1,6 @@
 //! `ctl policy` and `ctl approvals`.
 
-use clap::{Subcommand, builder::BoolishValueParser};
+use clap::Subcommand;
 use hyper::Method;
 use stakehold_actors::domain::types::Minor;
 
@@ -22,12 +22,12 @@ use crate::{
 pub enum PolicyCommand {
     /// Show the policy.
     Show,
-    /// Change the policy. An omitted value stays. While four eyes is on, this needs approval itself.
+    /// Change the policy. An omitted value stays. Four eyes bind this change too.
     #[command(after_help = "Example:\n  stakehold ctl policy set --four-eyes on --payment-threshold 10000.00")]
     Set {
-        /// Whether large and corrective acts wait for a second person.
-        #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
-        four_eyes: Option<bool>,
+        /// Whose large and corrective acts wait for a second person: everyone's, those of staff and keys, or none.
+        #[arg(long, value_name = "on|staff|off", ignore_case = true, hide_possible_values = true)]
+        four_eyes: Option<FourEyes>,
         /// What an account may deposit in 24 hours without approval, and what it may withdraw.
         #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
         payment_threshold: Option<Minor>,
@@ -38,6 +38,15 @@ pub enum PolicyCommand {
         #[arg(long, value_name = "SECONDS")]
         rest_s: Option<u32>,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum FourEyes {
+    #[value(aliases = ["true", "yes", "1"])]
+    On,
+    Staff,
+    #[value(aliases = ["false", "no", "0"])]
+    Off,
 }
 
 #[derive(Debug, Subcommand)]
@@ -65,19 +74,27 @@ pub enum ApprovalsCommand {
 pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result<Output, ClientError> {
     let mut policy: Policy = session.client.get("/v1/policy").await?;
     if let PolicyCommand::Set { four_eyes, payment_threshold, market_threshold, rest_s } = command {
-        policy = Policy {
-            four_eyes: four_eyes.unwrap_or(policy.four_eyes),
+        let change = Policy {
+            four_eyes: four_eyes.map_or(policy.four_eyes, |mode| mode == FourEyes::On),
+            four_eyes_for_staff: four_eyes.filter(|mode| *mode != FourEyes::On).map(|mode| mode == FourEyes::Staff),
             payment_threshold: payment_threshold.unwrap_or(policy.payment_threshold),
             market_threshold: market_threshold.unwrap_or(policy.market_threshold),
-            rest_s: rest_s.unwrap_or(policy.rest_s),
+            rest_s,
         };
-        let Empty {} = session.writer().json(Method::PUT, "/v1/policy", Some(&policy)).await?;
+        let Empty {} = session.writer().json(Method::PUT, "/v1/policy", Some(&change)).await?;
+        let four_eyes_for_staff = change.four_eyes_for_staff.or(policy.four_eyes_for_staff);
+        policy = Policy { four_eyes_for_staff, rest_s: rest_s.or(policy.rest_s), ..change };
     }
+    let mode = match (policy.four_eyes, policy.four_eyes_for_staff) {
+        (true, _) => "on",
+        (false, Some(true)) => "for staff and service keys",
+        (false, _) => "off",
+    };
     let facts = [
-        ("Four eyes", if policy.four_eyes { "on" } else { "off" }.to_owned()),
+        ("Four eyes", mode.to_owned()),
         ("Payment threshold", policy.payment_threshold.to_string()),
         ("Market threshold", policy.market_threshold.to_string()),
-        ("Winnings rest", format!("{} s", policy.rest_s)),
+        ("Winnings rest", format!("{} s", policy.rest_s.unwrap_or(0))),
     ];
     Ok(Output::with_body(show::facts(&facts), &policy))
 }

@@ -11,6 +11,7 @@ use stakehold_actors::{
 
 use super::{Output, Session, parse, show, unexpected};
 use crate::client::ClientError;
+use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
@@ -29,9 +30,13 @@ pub struct CashOutArgs {
     /// Only show what the cash-out would do now.
     #[arg(long, conflicts_with_all = ["min_value", "market_version", "reference"])]
     quote: bool,
-    /// Refuse if the worst result afterwards is below this profit, which may be negative. Defaults to any.
+    /// Refuse if the worst result afterwards is below this profit, which may be negative. Defaults to the value at the
+    /// last traded prices, less a tenth of the stake.
     #[arg(long, value_name = "AMOUNT", value_parser = signed, allow_negative_numbers = true)]
     min_value: Option<Minor>,
+    /// Take any price.
+    #[arg(long, conflicts_with_all = ["min_value", "quote"])]
+    any_price: bool,
     /// Refuse unless the market has this version when the cash-out executes.
     #[arg(long, value_name = "VERSION")]
     market_version: Option<u64>,
@@ -55,7 +60,7 @@ pub async fn run(session: &Session<'_>, args: CashOutArgs) -> Result<Output, Cli
     if args.quote {
         return quote(session, Request::QuoteCashOut { account, market, share_bp }).await;
     }
-    let reference = session.reference(args.reference);
+    let (reference, min_value) = (session.reference(args.reference), min_value.or(args.any_price.then_some(ANY_VALUE)));
     let call = CashOut { account, market, reference: reference.clone(), share_bp, min_value, market_version };
     let response = session.call(Request::CashOut(Box::new(call))).await?;
     let Response::CashedOut(done) = &response else { return Err(unexpected(&response)) };

@@ -29,6 +29,8 @@ pub enum ClusterCommand {
     /// Show nodes, cells, groups, leaders, lag and outboxes. Before the first quorum, show the node's own state and
     /// exit with 1.
     Status,
+    /// Show the settings in force that decide money or rights, and the nodes that name others.
+    Settings,
     /// Issue another operator token. The token is shown only once.
     #[command(after_help = "Example, to replace a leaked token:\n  stakehold ctl cluster token --only")]
     Token {
@@ -79,6 +81,7 @@ pub enum LedgerCommand {
 pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Output, ClientError> {
     match command {
         ClusterCommand::Status => status(session).await,
+        ClusterCommand::Settings => super::settings::run(session).await,
         ClusterCommand::Token { only } => token(session, only).await,
         ClusterCommand::Stats { seconds } => super::stats::run(session, seconds).await,
         ClusterCommand::StopNode { node } => dev_nodes::run(session, node, "stop").await,

@@ -5,6 +5,7 @@ use hyper::Method;
 use stakehold_actors::domain::{oversight::login::Scope, types::AccountId};
 
 use super::{Output, Session, parse, show};
+use crate::protocol::json::Empty;
 use crate::{
     client::ClientError,
     protocol::json::{
@@ -31,6 +32,13 @@ pub enum KeysCommand {
         /// When it ends, such as 2030-06-01. By default it does not.
         #[arg(long, value_name = "TIME", value_parser = parse::bound)]
         expires: Option<u64>,
+        #[command(flatten)]
+        owner: Owner,
+    },
+    /// Let an API key work again that a recovery of the password has suspended.
+    Confirm {
+        /// Its number in the list.
+        key: u32,
         #[command(flatten)]
         owner: Owner,
     },
@@ -63,6 +71,11 @@ pub async fn run(session: &Session<'_>, command: KeysCommand) -> Result<Output, 
             let token = added.token.as_deref().unwrap_or_default();
             Ok(Output::with_body(format!("API key {}, shown this once:\n  {token}", added.key), &added))
         }
+        KeysCommand::Confirm { key, owner } => {
+            let path = format!("{}/{key}/confirm", path(owner)?);
+            let done: Empty = session.writer().json(Method::POST, &path, Some(Empty {})).await?;
+            Ok(Output::with_body(format!("Confirmed key {key}."), &done))
+        }
         KeysCommand::Revoke { key, owner } => {
             let done = session.writer().delete(&format!("{}/{key}", path(owner)?)).await?;
             Ok(Output::with_body(format!("Revoked key {key}."), &done))
@@ -80,7 +93,7 @@ pub(super) fn table(keys: &[LoginKey]) -> String {
             show::name(&key.name),
             show::words(&key.scopes),
             show::name(&key.networks.join(", ")),
-            key.expires.map(show::time).unwrap_or_default(),
+            if key.suspended { "suspended".into() } else { key.expires.map(show::time).unwrap_or_default() },
         ]);
     }
     show::rows(&table, "keys")

@@ -14,7 +14,7 @@ const MESSAGE: &str = "The node cannot verify the token without a quorum, so it 
 pub(super) async fn read(session: &Session<'_>) -> Option<Output> {
     let (status, reason) = session.client.round_trip(Method::GET, "/readyz", Bytes::new()).await.ok()?;
     let reason = (!status.is_success()).then(|| String::from_utf8_lossy(&reason).trim().to_owned());
-    let metrics = session.client.exchange(Method::GET, "/metrics", Bytes::new()).await.ok()?;
+    let metrics = session.client.with_token(None).exchange(Method::GET, "/metrics", Bytes::new()).await.ok()?;
     let metrics = String::from_utf8_lossy(&metrics);
     let replicas = labels(&metrics, "stakehold_leader", |_| true);
     let [leads, halted, troubles] =

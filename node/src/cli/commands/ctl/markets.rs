@@ -1,6 +1,8 @@
 //! `ctl markets`.
 
 use clap::{Args, Subcommand, builder::BoolishValueParser};
+use hyper::Method;
+use serde_json::{Value, json};
 use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
@@ -19,7 +21,9 @@ use crate::{
     client::ClientError,
     protocol::{
         json::{
-            markets::{number_runners, outright},
+            Empty,
+            markets::{OtherRemoval, number_runners, outright},
+            new_market::BET_DELAY_S,
             word,
         },
         rule_texts::{MINIMUM_STAKE, REMOVAL},
@@ -96,7 +100,13 @@ pub enum MarketsCommand {
                             stakehold ctl markets settle 100000001 --order 3,1=4,2\n  \
                             stakehold ctl markets settle 100000001 --score 2-1\n  \
                             stakehold ctl markets settle 100000001 --fraction 1=1/2 --fraction 2=1/2 --fraction 3=0")]
-    Settle(SettleArgs),
+    Settle {
+        #[command(flatten)]
+        args: SettleArgs,
+        /// Also settle the event's other markets whose runners are all in this one.
+        #[arg(long, requires = "order")]
+        all_markets: bool,
+    },
     /// Correct a settlement that is not final.
     Resettle(SettleArgs),
     /// Void the market and refund all bets.
@@ -124,9 +134,18 @@ pub enum MarketsCommand {
         /// Reduction applied to the odds of bets already matched, such as 16.2.
         #[arg(long, value_name = "PER CENT", value_parser = parse::thousandths)]
         factor: u32,
+        /// Also remove it from another market of the event, with that market's factor. Repeatable.
+        #[arg(long, value_name = "MARKET=FACTOR", value_parser = other_removal)]
+        also: Vec<OtherRemoval>,
         /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
+    },
+    /// Let a market open although a market with the same runners has had a non-runner or a result.
+    Dismiss {
+        /// The market's number.
+        #[arg(value_parser = parse::market)]
+        market: MarketId,
     },
     /// Make a settlement final, so that it can no longer be corrected. By default, nodes do this after 30 days.
     Finalise {
@@ -168,7 +187,7 @@ pub struct CreateArgs {
     #[arg(long)]
     incomplete: bool,
     /// Bet delay for new orders while the market is in play.
-    #[arg(long, default_value_t = 0, value_name = "SECONDS")]
+    #[arg(long, default_value_t = BET_DELAY_S, value_name = "SECONDS")]
     bet_delay: u16,
     #[arg(help = format!("The smallest stake of an order, by default 100 minor units. {MINIMUM_STAKE}"))]
     #[arg(long, value_parser = parse::amount)]
@@ -242,6 +261,11 @@ struct Position(Vec<RunnerId>);
 fn position(text: &str) -> Result<Position, String> {
     let tied = text.split('=').filter(|_| !text.trim().eq_ignore_ascii_case("none"));
     tied.map(|runner| parse::runner(runner.trim())).collect::<Result<_, _>>().map(Position)
+}
+
+fn other_removal(text: &str) -> Result<OtherRemoval, String> {
+    let (market, factor) = text.split_once('=').ok_or("expected MARKET=FACTOR, such as 100000002=12.5")?;
+    Ok(OtherRemoval { market: parse::market(market.trim())?, factor: parse::thousandths(factor.trim())? })
 }
 
 #[derive(Clone, Debug)]
@@ -328,9 +352,10 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
             };
             Request::TurnInPlay { market, bet_delay_s }
         }
-        MarketsCommand::Settle(args) => {
+        MarketsCommand::Settle { args, all_markets } => {
             let result = result(session, args.market, args.result).await?;
-            Request::Settle { market: args.market, result, reference: session.reference(args.reference) }
+            let request = Request::Settle { market: args.market, result, reference: session.reference(args.reference) };
+            return with_related(session, request, all_markets.then(|| ("all_markets", true.into()))).await;
         }
         MarketsCommand::Resettle(args) => {
             let result = result(session, args.market, args.result).await?;
@@ -339,13 +364,37 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Void { market, reference } => {
             Request::Settle { market, result: MarketResult::Void, reference: session.reference(reference) }
         }
-        MarketsCommand::RemoveRunner { market, runner, factor, reference } => {
-            Request::RemoveRunner { market, runner, factor, reference: session.reference(reference) }
+        MarketsCommand::RemoveRunner { market, runner, factor, also, reference } => {
+            let request = Request::RemoveRunner { market, runner, factor, reference: session.reference(reference) };
+            return with_related(session, request, (!also.is_empty()).then(|| ("others", json!(also)))).await;
+        }
+        MarketsCommand::Dismiss { market } => {
+            let done: Empty =
+                session.writer().json(Method::POST, &format!("/v1/markets/{market}/dismiss"), Some(Empty {})).await?;
+            return Ok(Output::with_body(format!("Market {market} can be opened."), &done));
         }
         MarketsCommand::Finalise { market } => Request::Finalise { market },
     };
     let (response, details) = session.call_detailed(request).await?;
     let Response::Market(view) = &response else { return Err(unexpected(&response)) };
+    Ok(Output::detailed(market(view, &details), response, details))
+}
+
+async fn with_related(
+    session: &Session<'_>,
+    request: Request,
+    more: Option<(&str, Value)>,
+) -> Result<Output, ClientError> {
+    session.writes().record(&request);
+    let (response, details, related) = session.client.call_related(request, more).await?;
+    session.writes().succeeded = true;
+    let Response::Market(view) = &response else { return Err(unexpected(&response)) };
+    for other in related {
+        session.note(&format!(
+            "Market {other} has the same runners and stays suspended. Settle it, remove the runner there too, or run \
+             `stakehold ctl markets dismiss {other}`."
+        ));
+    }
     Ok(Output::detailed(market(view, &details), response, details))
 }
 

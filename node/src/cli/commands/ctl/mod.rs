@@ -56,6 +56,7 @@ mod secrets;
 mod selection;
 mod service_keys;
 mod sessions;
+mod settings;
 pub(super) mod show;
 mod sign_in;
 mod sportsbook;
@@ -456,7 +457,8 @@ pub(crate) async fn learn_decimals(CtlLine(args, _): &CtlLine, has_amount: bool)
         C::Nodes(_) | C::Forecast(_) | C::Catalogue(_) | C::Hook(_) | C::Staff(_) | C::Matches(_) | C::Fixtures(_) => {
             false
         }
-        C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) | C::ServiceKeys(_) => false,
+        C::Login(_) | C::Logout | C::Whoami | C::Factors(_) | C::Sessions(_) | C::Keys(_) => false,
+        C::ServiceKeys(command) => matches!(command, service_keys::ServiceKeysCommand::List) && !args.json,
         _ => !args.json,
     };
     if !has_amount && !shows_amounts {

@@ -9,6 +9,7 @@ use crate::{
     client::ClientError,
     protocol::json::staff::{AddServiceKey, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, ServiceKeys},
 };
+use stakehold_actors::domain::types::Minor;
 
 const PATH: &str = "/v1/service-keys";
 
@@ -30,6 +31,9 @@ pub enum ServiceKeysCommand {
         /// When it ends, such as 2030-06-01. By default it does not.
         #[arg(long, value_name = "TIME", value_parser = parse::bound)]
         expires: Option<u64>,
+        /// What it may pay, or put at stake in markets, in 24 hours without approval. Defaults to the policy's thresholds.
+        #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
+        daily_threshold: Option<Minor>,
     },
     /// Revoke a key.
     Revoke {
@@ -47,8 +51,8 @@ pub enum ServiceKeysCommand {
 pub async fn run(session: &Session<'_>, command: ServiceKeysCommand) -> Result<Output, ClientError> {
     match command {
         ServiceKeysCommand::List => list(session).await,
-        ServiceKeysCommand::Create { name, role, network, expires } => {
-            let body = AddServiceKey { name, roles: role, networks: Some(network), expires };
+        ServiceKeysCommand::Create { name, role, network, expires, daily_threshold } => {
+            let body = AddServiceKey { name, roles: role, networks: Some(network), expires, daily_threshold };
             let added: AddedServiceKey = session.writer().json(Method::POST, PATH, Some(body)).await?;
             let wait = added.approval.map(|id| format!("\n\nIt works after approval {id}.")).unwrap_or_default();
             let text = format!("Service key {}, shown this once:\n  {}{wait}", added.key, added.token);
@@ -71,7 +75,10 @@ pub async fn run(session: &Session<'_>, command: ServiceKeysCommand) -> Result<O
 
 async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
     let (found, names): (ServiceKeys, _) = (session.client.get(PATH).await?, Names::read(session).await);
-    let mut table = show::table(&["Key", "Name", "Roles", "Maker", "Networks", "Expires"], &["Key"]);
+    let mut table = show::table(
+        &["Key", "Name", "Roles", "Maker", "Networks", "Daily threshold", "Expires"],
+        &["Key", "Daily threshold"],
+    );
     for key in &found.keys {
         table.add_row([
             key.key.to_string(),
@@ -79,6 +86,7 @@ async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
             show::words(&key.roles),
             key.maker.map(|maker| names.of(maker)).unwrap_or_default(),
             key.networks.join(", "),
+            key.daily_threshold.map(|amount| amount.to_string()).unwrap_or_default(),
             if key.revoked { "revoked".into() } else { key.expires.map(show::time).unwrap_or_default() },
         ]);
     }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use hyper::Method;
 use stakehold_actors::{
     api::{
         Response,
@@ -19,13 +20,20 @@ use stakehold_actors::{
 use stakehold_raft::seam::Clock as _;
 
 use super::{Output, Session, cluster::units, parse, selection::Page, show, tickets, unexpected};
-use crate::{client::ClientError, protocol::problem::Problem, sys::world::SystemClock};
+use crate::{
+    client::ClientError,
+    protocol::{
+        json::sportsbook::{SetSportsbookTerms, Sportsbook},
+        problem::Problem,
+    },
+    sys::world::SystemClock,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum SportsbookCommand {
     /// Show the house's terms, risk and result, or change the terms.
     Terms {
-        /// The most open risk of each cell, beyond its own result. 0 refuses all tickets.
+        /// The most that the house can lose. It is divided among the cells. 0 refuses all tickets.
         #[arg(long, value_parser = parse::amount)]
         bankroll: Option<Minor>,
         /// The least total stake of a ticket.
@@ -116,16 +124,8 @@ fn runner_price(text: &str) -> Result<(RunnerId, u32), String> {
 
 pub async fn run(session: &Session<'_>, command: SportsbookCommand) -> Result<Output, ClientError> {
     let request = match command {
-        SportsbookCommand::Terms { bankroll: None, min_stake: None, max_return: None } => BookRequest::House,
         SportsbookCommand::Terms { bankroll, min_stake, max_return } => {
-            match call(session, BookRequest::House).await? {
-                BookResponse::House(terms, _) => BookRequest::SetTerms(HouseTerms {
-                    bankroll: bankroll.unwrap_or(terms.bankroll),
-                    min_stake: min_stake.unwrap_or(terms.min_stake),
-                    max_return: max_return.unwrap_or(terms.max_return),
-                }),
-                other => return Err(unexpected(&other.into())),
-            }
+            return terms(session, bankroll, min_stake, max_return).await;
         }
         SportsbookCommand::Offer(args) => offer_request(args),
         SportsbookCommand::Feed { market, prices, valid_for } => match call(session, BookRequest::Odds { market })
@@ -155,6 +155,26 @@ pub async fn run(session: &Session<'_>, command: SportsbookCommand) -> Result<Ou
         output.text += &format!("\n\n{reason}");
     }
     Ok(output)
+}
+
+async fn terms(
+    session: &Session<'_>,
+    total_bankroll: Option<Minor>,
+    min_stake: Option<Minor>,
+    max_return: Option<Minor>,
+) -> Result<Output, ClientError> {
+    let mut house: Sportsbook = session.client.get("/v1/sportsbook").await?;
+    if total_bankroll.or(min_stake).or(max_return).is_some() {
+        let body = SetSportsbookTerms {
+            total_bankroll,
+            bankroll: total_bankroll.is_none().then_some(house.terms.bankroll),
+            min_stake: min_stake.unwrap_or(house.terms.min_stake),
+            max_return: max_return.unwrap_or(house.terms.max_return),
+        };
+        house = session.writer().json(Method::PUT, "/v1/sportsbook", Some(body)).await?;
+    }
+    let text = describe_house(house.total_bankroll, &house.terms.clone().into(), &house.totals.clone().into());
+    Ok(Output::with_body(text, &house))
 }
 
 fn offer_request(args: OfferArgs) -> BookRequest {
@@ -190,7 +210,7 @@ pub fn output(response: BookResponse) -> Output {
         BookResponse::AllOdds(page) => describe_odds(&page.items, page.next),
         BookResponse::Offer(view) => describe_offer(view),
         BookResponse::Withheld(reason) => show::maybe(reason.map(|reason| reason.to_string())),
-        BookResponse::House(terms, totals) => describe_house(terms, totals),
+        BookResponse::House(terms, totals) => describe_house(None, terms, totals),
     };
     Output { failed: matches!(response, BookResponse::Refused(_)), ..Output::new(text, response.into()) }
 }
@@ -247,9 +267,10 @@ fn describe_offer(view: &OfferView) -> String {
     format!("{terms}\n\n{}", show::rows(&risks, "risks"))
 }
 
-fn describe_house(terms: &HouseTerms, totals: &HouseTotals) -> String {
+fn describe_house(total_bankroll: Option<Minor>, terms: &HouseTerms, totals: &HouseTotals) -> String {
     show::facts(&[
-        ("Bankroll of each cell", terms.bankroll.to_string()),
+        ("Bankroll", show::maybe(total_bankroll.map(|total| total.to_string()))),
+        ("Of each cell", terms.bankroll.to_string()),
         ("Minimum stake", terms.min_stake.to_string()),
         ("Maximum return", terms.max_return.to_string()),
         ("Open tickets", totals.open_tickets.to_string()),

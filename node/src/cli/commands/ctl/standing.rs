@@ -2,13 +2,14 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::oversight::admin::Standing;
+use stakehold_actors::domain::{oversight::admin::Standing, types::Reference};
 
-use super::{Output, Session, logins::Holder, staff};
+use super::{Output, Session, logins::Holder, parse, show, staff};
 use crate::{
     client::ClientError,
     protocol::json::{
         Empty,
+        backup::{DismissLostWithdrawal, LostWithdrawals},
         logins::{ResetLogin, SetStanding},
     },
 };
@@ -32,6 +33,17 @@ pub enum StandingCommand {
     },
     /// End the hold on withdrawals that follows a reset or a recovery code.
     Release(Holder),
+    /// List the withdrawals that a restore has lost. Each holds its account's withdrawals until it is booked again with
+    /// `accounts withdraw --reference`, or dismissed.
+    LostWithdrawals,
+    /// Say that a withdrawal which a restore has lost is not to be booked again.
+    DismissLostWithdrawal {
+        #[command(flatten)]
+        of: Holder,
+        /// The withdrawal's reference, from `accounts lost-withdrawals`.
+        #[arg(long, value_parser = parse::reference)]
+        reference: Reference,
+    },
 }
 
 pub async fn run(session: &Session<'_>, command: StandingCommand) -> Result<Output, ClientError> {
@@ -45,6 +57,12 @@ pub async fn run(session: &Session<'_>, command: StandingCommand) -> Result<Outp
                 &client.json(Method::POST, &path(&of, "reset"), Some(ResetLogin { user })).await?,
             ));
         }
+        StandingCommand::LostWithdrawals => return lost_withdrawals(session).await,
+        StandingCommand::DismissLostWithdrawal { of, reference } => {
+            let body = Some(DismissLostWithdrawal { reference });
+            let done: Empty = client.json(Method::POST, &path(&of, "dismiss-lost-withdrawal"), body).await?;
+            return Ok(Output::with_body("Dismissed.".into(), &done));
+        }
         StandingCommand::Release(of) => {
             return Ok(Output::with_body(
                 "Withdrawals are not held.".into(),
@@ -54,4 +72,14 @@ pub async fn run(session: &Session<'_>, command: StandingCommand) -> Result<Outp
     };
     let done: Empty = client.json(Method::PUT, &path(&of, "standing"), Some(SetStanding { standing })).await?;
     Ok(Output::with_body(format!("Account {} is {}.", of.account, standing.name()), &done))
+}
+
+async fn lost_withdrawals(session: &Session<'_>) -> Result<Output, ClientError> {
+    let lost: LostWithdrawals = session.client.get("/v1/lost-withdrawals").await?;
+    let mut table = show::table(&["Account", "Amount", "Reference"], &["Account", "Amount"]);
+    for row in &lost.withdrawals {
+        table.add_row([row.account.to_string(), row.amount.to_string(), row.reference.to_string()]);
+    }
+    let partly = if lost.complete { "" } else { "\nA cell did not answer, so there may be more." };
+    Ok(Output::with_body(format!("{}{partly}", show::rows(&table, "lost withdrawals")), &lost))
 }

@@ -73,8 +73,8 @@ impl Report {
         format!(
             "Cluster {cluster} is restored to {}, as cluster {}.\n\n{changes}\n{later}\
              {dir}/{REPORT_FILE} has the details. What happened after {} may be missing.\n\n\
-             Operator token (shown only now; keep it safe):\n  {token}\n\nStop the old cluster for good. Carry its \
-             settings over, and start each node:\n{}\nStart a shipper to a new place, reconcile any payments, and resume:\n  \
+             Operator token (shown only now; keep it safe):\n  {token}\n\nStop the old cluster for good. Give the nodes \
+             its addresses and secrets, and start each node:\n{}\nStart a shipper to a new place, reconcile any payments, and resume:\n  \
              export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={token}\n{reopen}  \
              stakehold ctl cluster resume --stopped {cluster}",
             show::time(*at),

@@ -7,6 +7,7 @@ use stakehold_actors::{
     shell::{
         Hold,
         recovery::{self, Prepared},
+        settings::{CURRENCY, DECIMALS, InForce},
     },
 };
 use stakehold_raft::{
@@ -45,6 +46,36 @@ pub fn check(layout: &mut InitArgs, options: &mut InitOptions, cells: Cells) -> 
     init::check(layout, options).map(drop)
 }
 
+/// Gives the cut the newest settings that are known, and the flags their currency. `older` supplies those of a cluster that
+/// had none in force.
+pub fn keep_settings(
+    cut: &mut Cut<WithMeta<Cell>>,
+    latest: Option<&Cut<WithMeta<Cell>>>,
+    options: &mut InitOptions,
+    older: impl FnOnce() -> Result<InForce, String>,
+) -> Result<(), String> {
+    let stored = recovery::settings_of(latest.unwrap_or(cut));
+    let mut settings = match (stored, options.money()?) {
+        (Some(stored), Some((currency, decimals))) if stored.values.currency() != Some((currency, decimals)) => {
+            let (own, places) = (stored.values.text(CURRENCY), stored.values.text(DECIMALS));
+            return Err(format!("The exchange counts in {own} with {places} decimals; leave out --currency."));
+        }
+        (Some(stored), _) => stored,
+        (None, Some((currency, decimals))) => {
+            let mut settings = older().unwrap_or_default();
+            settings.values.set(CURRENCY, currency);
+            settings.values.set(DECIMALS, decimals.places());
+            settings
+        }
+        (None, None) => older()?,
+    };
+    let unknown = "This data is from before format 13, and does not say its currency; give it with --currency.";
+    (options.currency, options.currency_decimals) = Some(settings.values.currency().ok_or(unknown)?).unzip();
+    settings.is_currency_fixed = true;
+    recovery::put_settings(cut, &settings);
+    Ok(())
+}
+
 /// Applies a restore's safeguards to the cut.
 pub fn prepare(
     cut: &mut Cut<WithMeta<Cell>>,
@@ -72,7 +103,7 @@ pub async fn write(
             }
         });
     }
-    options.decimals().show();
+    options.money()?.inspect(|(_, decimals)| decimals.show());
     let text = if layout.json {
         report.with_cluster(init::json(layout, &made)).to_string()
     } else {

@@ -13,7 +13,10 @@ use object_store::{
 };
 use stakehold_raft::backup::Store;
 
-use crate::{identity::pki, sys::files};
+use crate::{
+    identity::pki,
+    sys::{cleartext, files},
+};
 
 /// Limit on one request. The largest objects have about 10 MB.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -121,6 +124,7 @@ fn s3_builder(variables: impl Iterator<Item = (String, String)>, access: Access)
     if endpoints.iter().flatten().any(|url| !is_url(url)) {
         return Err("AWS_ENDPOINT_URL is not an address like https://s3.example.org:9000.".into());
     }
+    endpoints.iter().flatten().try_for_each(|url| cleartext::require_private(url, "signed requests and the backup"))?;
     Ok(builder)
 }
 
@@ -219,6 +223,8 @@ mod tests {
         assert!(configure(&[], false).unwrap_err().contains("--cloud-identity"));
         assert!(configure(&[id, ("SECRET_ACCESS_KEY", " ")], false).is_err());
         assert_eq!([configure(&[], true), configure(&[id, secret], false)], [Ok(()), Ok(())]);
+        let remote = configure(&[id, secret, ("ENDPOINT_URL", "http://s3.example")], false);
+        assert!(remote.unwrap_err().contains("--allow-plain"));
         assert!(
             configure(&[id, secret, ("ENDPOINT_URL", "127.0.0.1:1")], false).unwrap_err().contains("AWS_ENDPOINT_URL")
         );

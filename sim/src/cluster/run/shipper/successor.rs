@@ -46,6 +46,7 @@ use crate::{
     plan::Setup,
     rng::{self, Rng},
 };
+use stakehold_actors::shell::Rules;
 
 /// The rounds after the resume in which the payers withdraw, and all rounds. One takes a second or more.
 const GREEDY_ROUNDS: u64 = 4;
@@ -96,7 +97,8 @@ impl Successor<'_> {
             ..HostConfig::new(Cells::new(self.setup.cells).expect("the plan was checked"), [world.node])
         };
         seed_node(&world, &config, cut, catalog).await.map_err(|error| error.to_string())?;
-        let limits = Limits { payments: Some(provider::terms()), ..Limits::default() };
+        let limits =
+            Limits { fallback: Rules { payments: Some(provider::terms()), ..Rules::default() }, ..Limits::default() };
         let cell = |id, cells| tuned_cell(id, cells, self.setup.tuning.journal);
         let (kernel, _) =
             Kernel::start(world.clone(), config, limits, cell).await.map_err(|error| error.to_string())?;

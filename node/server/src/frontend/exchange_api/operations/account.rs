@@ -59,7 +59,7 @@ object! {
 pub async fn details(call: &mut Call<'_>, _: NoParams) -> Result<Details, Fault> {
     let (profile, wallet) = (call.context.login().await?.profile, call.wallet().await?);
     Ok(Details {
-        currency_code: call.state.currency.clone(),
+        currency_code: call.state.api.currency(),
         first_name: profile.first_name.unwrap_or(wallet.name),
         last_name: profile.last_name.unwrap_or_default(),
         locale_code: profile.locale.unwrap_or_else(|| "en".into()),
@@ -75,7 +75,7 @@ object! { Rate { currency_code: String, rate: Decimal } }
 
 pub async fn currency_rates(call: &Call<'_>, params: RateParams) -> Result<[Rate; 1], Fault> {
     check_currency(call, &params.from_currency)?;
-    Ok([Rate { currency_code: call.state.currency.clone(), rate: Decimal::from_hundredths(100) }])
+    Ok([Rate { currency_code: call.state.api.currency(), rate: Decimal::from_hundredths(100) }])
 }
 
 params! { AppParams { app_name: String } }

@@ -98,7 +98,7 @@ pub fn check_handicap(handicap: Option<Decimal>) -> Result<(), Fault> {
 }
 
 pub fn check_currency(call: &Call<'_>, code: &str) -> Result<(), Fault> {
-    let (code, own) = (code.trim(), &call.state.currency);
+    let (code, own) = (code.trim(), &call.state.api.currency());
     let is_own = code.is_empty() || code.eq_ignore_ascii_case(own);
     if is_own { Ok(()) } else { Err(Fault::invalid(format!("The only currency of this exchange is {own}."))) }
 }

@@ -23,6 +23,7 @@ use super::{
     status::{Code, Failure, Outcome, Status},
     subscription::{Source, Subscription},
 };
+use crate::frontend::exchange_api::wire::Money;
 use crate::frontend::{
     exchange_api::state::State,
     service::{
@@ -187,6 +188,7 @@ impl Session<'_> {
 
 async fn account_of(api: &Api, Credentials { app_key, session }: &Credentials) -> Result<AccountId, LoginError> {
     let mut context = RequestContext::from_session(api, Some(app_key), session, api.new_id()).await?;
+    Money::use_decimals(api);
     // Without the lease, a node that is cut off would never learn of a logout.
     context.confirm_token().await.map_err(|error| match error {
         CallError::Api(error) if error != ApiError::Forbidden => LoginError::Api(error),

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::types::Minor;
 
+use crate::frontend::service::Api;
 use crate::protocol::decimal::Micros;
 
 /// The currency's decimals. Serde passes no context to a value, and a process runs one node.
@@ -25,9 +26,9 @@ pub struct Price(pub u32);
 pub struct Decimal(pub i64);
 
 impl Money {
-    /// Call this before the API is served.
-    pub fn use_decimals(places: u8) {
-        MONEY_PLACES.store(places, Relaxed);
+    /// Call this once a client has authenticated. The node then knows the cluster's settings.
+    pub fn use_decimals(api: &Api) {
+        MONEY_PLACES.store(api.settings(|settings| settings.decimals().places()), Relaxed);
     }
 
     fn places() -> u32 {

@@ -3,6 +3,7 @@
 use hyper::Method;
 
 use super::{Act, CURSOR, Route, Special, route};
+use crate::protocol::json::backup::{DismissLostWithdrawal, LostWithdrawals};
 use crate::protocol::json::{
     Empty,
     acts::{Acts, Approval, Approvals},
@@ -32,6 +33,9 @@ pub enum AdminRoute {
     Approve,
     Reject,
     Acts,
+    LostWithdrawals,
+    DismissLostWithdrawal,
+    DismissNews,
 }
 
 const fn admin(method: Method, path: &'static str, name: &'static str, summary: &'static str, to: AdminRoute) -> Route {
@@ -169,3 +173,30 @@ pub(super) const ACTS: Route =
             ("limit", "Maximum size of the page, up to 1000. Defaults to 100."),
         ])
         .answer::<Acts>();
+
+pub(super) const LOST_WITHDRAWALS: Route = admin(
+    Method::GET,
+    "/v1/lost-withdrawals",
+    "lost_withdrawals",
+    "List the withdrawals that a restore has lost, which hold their accounts' withdrawals",
+    AdminRoute::LostWithdrawals,
+)
+.answer::<LostWithdrawals>();
+
+pub(super) const DISMISS_LOST_WITHDRAWAL: Route = admin(
+    Method::POST,
+    "/v1/accounts/{account}/dismiss-lost-withdrawal",
+    "dismiss_lost_withdrawal",
+    "Say that a withdrawal which a restore has lost is not to be booked again",
+    AdminRoute::DismissLostWithdrawal,
+)
+.body::<DismissLostWithdrawal>();
+
+pub(super) const DISMISS_NEWS: Route = admin(
+    Method::POST,
+    "/v1/markets/{market}/dismiss",
+    "dismiss_news",
+    "Let a market open in spite of a non-runner or a result in a market with the same runners",
+    AdminRoute::DismissNews,
+)
+.body::<Empty>();

@@ -8,6 +8,8 @@ use stakehold_actors::{
 
 use super::{ACCOUNT, Route, call};
 use crate::protocol::json::cash_out as json;
+use crate::protocol::problem::Problem;
+use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
 
 const PATH: &str = "/v1/markets/{market}/cash-out";
 
@@ -21,7 +23,11 @@ pub(super) const QUOTE: Route =
 
 pub(super) const CASH_OUT: Route =
     call(Method::POST, PATH, "cash_out", "Cancel unmatched orders and hedge the position in a market", |input| {
-        let json::CashOut { account, reference, share_bp, min_value, market_version } = input.json()?;
+        let json::CashOut { account, reference, share_bp, min_value, any_price, market_version } = input.json()?;
+        if any_price && min_value.is_some() {
+            return Err(Problem::invalid("Give `min_value` or `any_price`, not both."));
+        }
+        let min_value = min_value.or(any_price.then_some(ANY_VALUE));
         let (account, market, reference) = (input.acting(account)?, input.market()?, input.reference(reference));
         Ok(Request::CashOut(Box::new(CashOut { account, market, reference, share_bp, min_value, market_version })))
     })

@@ -3,7 +3,7 @@
 use hyper::Method;
 
 use super::{Act, Route, Special, route};
-use crate::protocol::json::{cluster, stats};
+use crate::protocol::json::{cluster, settings::ClusterSettings, stats};
 
 pub(super) const CLUSTER: Route =
     route(Method::GET, "/v1/cluster", "cluster", "Nodes, cells, leaders, lag, outboxes", Act::Special(Special::Status))
@@ -25,3 +25,13 @@ pub(super) const STATS: Route = route(
 .operator()
 .query(&[("seconds", "The period, from 1 to 900 seconds. The default is 900.")])
 .answer::<stats::Stats>();
+
+pub(super) const SETTINGS: Route = route(
+    Method::GET,
+    "/v1/cluster/settings",
+    "cluster_settings",
+    "The settings in force, and the nodes that name others",
+    Act::Special(Special::Settings),
+)
+.operator()
+.answer::<ClusterSettings>();

@@ -17,6 +17,7 @@ pub enum LoginRoute {
     SetProfile,
     AddKey,
     RevokeKey,
+    ConfirmKey,
     Keys,
     Factors,
     BeginEnrolment,
@@ -122,3 +123,12 @@ pub(super) const REVOKE_KEY: Route = login(
     "Revoke a key or a client certificate",
     LoginRoute::RevokeKey,
 );
+
+pub(super) const CONFIRM_KEY: Route = login(
+    Method::POST,
+    "/v1/accounts/{account}/keys/{key}/confirm",
+    "confirm_key",
+    "Let an API key work again that a recovery of the password has suspended",
+    LoginRoute::ConfirmKey,
+)
+.body::<crate::protocol::json::Empty>();

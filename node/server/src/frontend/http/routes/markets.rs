@@ -150,12 +150,13 @@ pub(super) const FINALISE: Route =
     .body::<Empty>()
     .answer::<markets::Market>();
 
-pub(super) const REMOVE_RUNNER: Route =
-    call(Method::POST, "/v1/markets/{market}/remove-runner", "remove_runner", "Remove a non-runner", |input| {
-        let body = input.json::<markets::RemoveRunner>()?;
-        let (market, reference) = (input.market()?, input.reference(body.reference));
-        Ok(Request::RemoveRunner { market, runner: body.runner, factor: body.factor, reference })
-    })
-    .operator()
-    .body::<markets::RemoveRunner>()
-    .answer::<markets::Market>();
+pub(super) const REMOVE_RUNNER: Route = route(
+    Method::POST,
+    "/v1/markets/{market}/remove-runner",
+    "remove_runner",
+    "Remove a non-runner",
+    Act::Special(Special::RemoveRunner),
+)
+.operator()
+.body::<markets::RemoveRunner>()
+.answer::<markets::Market>();

@@ -7,9 +7,10 @@ use stakehold_actors::{
 };
 
 use super::{AFTER, ROWS_LIMIT, Route, call};
+use super::{Act, Special, route};
 use crate::protocol::{
     json::{
-        sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, Sportsbook, SportsbookTerms},
+        sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, SetSportsbookTerms, Sportsbook},
         tickets::{PlaceTicket, Ticket, Tickets},
     },
     problem::Problem,
@@ -118,17 +119,23 @@ pub(super) const WITHHELD: Route = call(
 .operator()
 .answer::<OfferWithheld>();
 
-pub(super) const HOUSE: Route =
-    call(Method::GET, "/v1/sportsbook", "sportsbook", "Get the sportsbook's terms, risk and result", |_| {
-        Ok(BookRequest::House.into())
-    })
-    .operator()
-    .answer::<Sportsbook>();
+pub(super) const HOUSE: Route = route(
+    Method::GET,
+    "/v1/sportsbook",
+    "sportsbook",
+    "Get the sportsbook's terms, risk and result",
+    Act::Special(Special::House),
+)
+.operator()
+.answer::<Sportsbook>();
 
-pub(super) const SET_TERMS: Route =
-    call(Method::PUT, "/v1/sportsbook", "set_sportsbook", "Set the bankroll and the limits of a ticket", |input| {
-        Ok(BookRequest::SetTerms(input.json::<SportsbookTerms>()?.into()).into())
-    })
-    .operator()
-    .body::<SportsbookTerms>()
-    .answer::<Sportsbook>();
+pub(super) const SET_TERMS: Route = route(
+    Method::PUT,
+    "/v1/sportsbook",
+    "set_sportsbook",
+    "Set the bankroll and the limits of a ticket",
+    Act::Special(Special::SetHouseTerms),
+)
+.operator()
+.body::<SetSportsbookTerms>()
+.answer::<Sportsbook>();

@@ -85,7 +85,7 @@ impl Api {
             let factor = match given {
                 SecondFactor::Code(code) => codes::check(&factors, &code, self.clock.now_ms()),
                 SecondFactor::Passkey(response) => {
-                    let passkeys = self.passkeys()?.clone();
+                    let passkeys = self.passkeys()?;
                     place.run(move || passkeys.finish_login(&factors, &challenge, response)).await?
                 }
             };
@@ -101,7 +101,7 @@ impl Api {
         password: &str,
         address: IpAddr,
     ) -> Result<UserName, LoginError> {
-        passwords::check_new(password, self.access())?;
+        self.check_new_password(password)?;
         self.within_budget(address, async {
             let (reset, recovery) =
                 (tokens::parse(tokens::RESET_CODE, code), tokens::parse(tokens::RECOVERY_CODE, code));

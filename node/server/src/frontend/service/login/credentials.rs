@@ -14,8 +14,9 @@ use stakehold_actors::{
     shell::ACCOUNT_READERS,
 };
 
-use super::{COMMIT_COST, LoginView, passwords, tokens};
+use super::{COMMIT_COST, LoginView, tokens};
 use crate::frontend::service::{CallError, RequestContext, auth, caller::Reach, mail::Notice};
+use stakehold_actors::domain::oversight::person::PersonAction;
 
 const APP_KEY_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
 pub(crate) const SUPPORT: Roles = Roles::of(&[Role::Support]);
@@ -145,7 +146,7 @@ impl RequestContext<'_> {
     pub async fn set_password(&mut self, holder: Holder, user: &str, password: &str) -> Result<(), CallError> {
         let asker = self.authorise(holder, Change::Grant).await?;
         let (api, user) = (self.api, UserName::new(user).map_err(invalid)?);
-        passwords::check_new(password, api.access())?;
+        api.check_new_password(password)?;
         let present = api.read_login(holder).await?;
         let place = match (&asker, present.user) {
             (Asker::Admin { .. }, _) => api.logins.hasher.wait(api.access().login_threads).await?,
@@ -183,12 +184,26 @@ impl RequestContext<'_> {
     }
 
     pub async fn remove_key(&mut self, account: AccountId, id: u64) -> Result<(), CallError> {
+        self.change_key(account, id, Change::Revoke, |id| LoginAction::RemoveKey { id }).await
+    }
+
+    pub async fn confirm_key(&mut self, account: AccountId, id: u64) -> Result<(), CallError> {
+        self.change_key(account, id, Change::Grant, |id| LoginAction::Person(PersonAction::ConfirmKey(id))).await
+    }
+
+    async fn change_key(
+        &mut self,
+        account: AccountId,
+        id: u64,
+        change: Change,
+        action: fn(u32) -> LoginAction,
+    ) -> Result<(), CallError> {
         let holder = Holder::Account(account);
-        let asker = self.authorise(holder, Change::Revoke).await?;
+        let asker = self.authorise(holder, change).await?;
         let keys = self.api.read_login(holder).await?.keys;
         let key = keys.iter().find(|key| u64::from(key.id) == id);
         let id = key.ok_or_else(|| invalid(format!("Account {account} has no key {id}.")))?.id;
-        self.commit(holder, asker, LoginAction::RemoveKey { id }).await.map(drop)
+        self.commit(holder, asker, action(id)).await.map(drop)
     }
 
     /// The id and text of a new application key for the caller. It grants nothing, so any session may ask.

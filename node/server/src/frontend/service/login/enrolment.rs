@@ -70,7 +70,7 @@ impl RequestContext<'_> {
                 ("Authenticator app", pending.secret, step)
             }
             (FactorKind::Passkey, SecondFactor::Passkey(response)) => {
-                let passkeys = api.passkeys()?.clone();
+                let passkeys = api.passkeys()?;
                 let checked = api.enter_hasher()?.run(move || passkeys.finish_enrolment(&pending.secret, response));
                 ("Passkey", checked.await?.map_err(|why| invalid(format!("`passkey` is not accepted: {why}.")))?, 0)
             }

@@ -5,8 +5,6 @@ use std::ops::RangeInclusive;
 use stakehold_actors::api::ApiError;
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::config::access::Access;
-
 const CHARS: RangeInclusive<usize> = 8..=128;
 /// Another device may send each character as up to four code points.
 pub(super) const TYPED_CHARS_MAX: usize = 4 * *CHARS.end();
@@ -33,11 +31,11 @@ pub(super) fn normalised(password: &str) -> String {
     password.nfkc().collect()
 }
 
-pub(super) fn check_new(password: &str, access: &Access) -> Result<(), ApiError> {
+pub(super) fn check_new(password: &str, refuses_common: bool) -> Result<(), ApiError> {
     let (min, max) = CHARS.into_inner();
     let problem = if !CHARS.contains(&password.chars().count()) || password.contains(char::is_control) {
         format!("`password` must be one line of {min} to {max} characters.")
-    } else if access.refuse_common_passwords && is_common(password) {
+    } else if refuses_common && is_common(password) {
         "`password` is among the first that a thief would try; choose another, such as a few unrelated words.".into()
     } else {
         return Ok(());
@@ -65,13 +63,12 @@ mod tests {
 
     #[test]
     fn very_common_passwords_are_refused_unless_the_setting_is_off() {
-        let (strict, lax) = (Access::default(), Access { refuse_common_passwords: false, ..Access::default() });
         for common in ["password", "P@ssw0rd1!", "qwerty123456", "12345678", "987654321", "aaaaaaaa", "12341234"] {
-            assert!(check_new(common, &strict).is_err(), "{common}");
-            assert_eq!(check_new(common, &lax), Ok(()));
+            assert!(check_new(common, true).is_err(), "{common}");
+            assert_eq!(check_new(common, false), Ok(()));
         }
         for other in ["a long password", "correct horse battery", "monkey-73916-2804", "83920174"] {
-            assert_eq!(check_new(other, &strict), Ok(()), "{other}");
+            assert_eq!(check_new(other, true), Ok(()), "{other}");
         }
     }
 }

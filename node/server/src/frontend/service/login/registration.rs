@@ -11,8 +11,9 @@ use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
         oversight::{
+            links::{Likeness, Mark},
             login::{Asker, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, NameKey, UserName},
-            person::{Details, PersonAction, Registration},
+            person::{Details, NAMESAKES_MAX, PersonAction, Registration},
             protection::Period,
         },
         types::{AccountId, Minor, Refusal},
@@ -41,7 +42,7 @@ impl Api {
         password: &str,
         address: IpAddr,
     ) -> Result<(), LoginError> {
-        passwords::check_new(password, self.access())?;
+        self.check_new_password(password)?;
         self.charge_for_mail(address).map_err(|_| LoginError::TooManyAttempts)?;
         let _turn = self.logins.address_turns.wait(super::super::clients::key(address)).await?;
         let (to, password) = (details.email.clone(), self.hash_password(self.enter_hasher()?, password).await?);
@@ -77,7 +78,8 @@ impl Api {
         address: IpAddr,
     ) -> Result<(AccountId, UserName), LoginError> {
         let registration = self.unseal(link).await?.ok_or_else(|| invalid(DEAD_LINK))?;
-        let (email, mark) = (registration.details.email.clone(), registration.details.mark);
+        let (email, mark, marks) =
+            (registration.details.email.clone(), registration.details.mark, registration.details.marks());
         self.within_budget(address, async {
             let is_short = password.chars().count() <= passwords::TYPED_CHARS_MAX;
             let is_right = is_short && self.enter_hasher()?.verify(password, registration.password).await?;
@@ -87,17 +89,24 @@ impl Api {
         if self.is_taken(email.key()).await? {
             return Err(invalid(USED_LINK));
         }
-        self.require_none_barred(mark).await?;
+        let linked = self.linked_accounts(&marks).await?;
         let account = self.claim_address(&email).await?;
         let step = async |action| self.login_step(Holder::Account(account), LoginAction::Person(action)).await;
         let LoginOutcome::Namesakes(mut namesakes) = step(PersonAction::Enlist(mark)).await? else {
             return Err(invalid(BARRED));
         };
+        namesakes.extend(linked);
+        namesakes.sort_unstable();
+        namesakes.dedup();
         namesakes.retain(|other| *other != account);
-        let (gates, attempt) = (self.site().settings.identity.gates().collect(), self.entropy.next_u64());
+        let (gates, attempt) = (self.settings(|settings| settings.gates()), self.entropy.next_u64());
         let register = PersonAction::Register { registration: Box::new(registration), gates, namesakes, attempt };
         if step(register).await? != LoginOutcome::Done {
             return Err(invalid(USED_LINK));
+        }
+        if self.is_upgraded() {
+            // If this fails, the cell's leader does it.
+            let _ = step(PersonAction::Link(marks)).await;
         }
         self.metrics.site().registrations_confirmed.fetch_add(1, Relaxed);
         Ok((account, email))
@@ -113,7 +122,7 @@ impl Api {
             let (code, hash) = tokens::generate(tokens::RECOVERY_CODE, holder, &*api.entropy);
             let begun = api.login_step(holder, LoginAction::Person(PersonAction::BeginRecovery(hash))).await;
             let text = format!(
-                "Open this link within an hour to choose a new password:\n\n{}\n\nWithdrawals then wait for a day. If you \
+                "Open this link within an hour to choose a new password:\n\n{}\n\nWithdrawals then wait for a day, and keys for programs until you confirm them. If you \
                  did not ask for this, you need do nothing.",
                 api.site().link(&format!("recover/{code}"))
             );
@@ -137,19 +146,36 @@ impl Api {
         }
     }
 
-    async fn require_none_barred(&self, mark: NameKey) -> Result<(), LoginError> {
-        let found = self.backend.login(LoginRequest::Read(LoginQuery::Namesakes(mark))).await?;
-        let LoginOutcome::Namesakes(accounts) = found else { return Err(ApiError::Unavailable.into()) };
-        for account in accounts {
-            match self.call(Principal::Operator, self.new_id(), Request::GetProtection { account }).await {
-                Ok(Response::Protection(view)) if view.exclusion.is_some() || view.time_out_ends.is_some() => {
-                    return Err(invalid(BARRED));
+    /// The accounts that may belong to the same person, so that only staff can verify the new one.
+    ///
+    /// # Errors
+    /// If one that is more than similar is barred.
+    async fn linked_accounts(&self, marks: &[Mark]) -> Result<Vec<AccountId>, LoginError> {
+        let mut linked = Vec::new();
+        for &(key, likeness) in marks {
+            let found = self.backend.login(LoginRequest::Read(LoginQuery::Namesakes(key))).await?;
+            let LoginOutcome::Namesakes(accounts) = found else { return Err(ApiError::Unavailable.into()) };
+            // A full list would not take the new account, and no later bar would reach it.
+            if likeness != Likeness::Similar && accounts.len() >= NAMESAKES_MAX {
+                return Err(invalid(BARRED));
+            }
+            for account in accounts {
+                match (likeness, self.is_barred(account).await?) {
+                    (Likeness::Similar, false) => {}
+                    (Likeness::Similar, true) | (_, false) => linked.push(account),
+                    (_, true) => return Err(invalid(BARRED)),
                 }
-                Ok(_) | Err(ApiError::Refused(Refusal::UnknownAccount)) => {}
-                Err(error) => return Err(error.into()),
             }
         }
-        Ok(())
+        Ok(linked)
+    }
+
+    async fn is_barred(&self, account: AccountId) -> Result<bool, ApiError> {
+        match self.call(Principal::Operator, self.new_id(), Request::GetProtection { account }).await {
+            Ok(Response::Protection(view)) => Ok(view.exclusion.is_some() || view.time_out_ends.is_some()),
+            Ok(_) | Err(ApiError::Refused(Refusal::UnknownAccount)) => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// The account number that the address is claimed for, by this call or an earlier one.

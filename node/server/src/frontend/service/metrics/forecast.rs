@@ -15,7 +15,8 @@ use super::{Encoder, Metrics};
 use crate::{forecast::load::Load, frontend::service::forecast::ForecastSource};
 
 /// Routes that monitoring and the backup poll. Their requests are not load.
-const PROBES: [&str; 7] = ["livez", "readyz", "metrics", "forecast", "pull_backup", "report_backup", "cluster_nodes"];
+const PROBES: [&str; 8] =
+    ["leaders", "livez", "readyz", "metrics", "forecast", "pull_backup", "report_backup", "cluster_nodes"];
 
 #[derive(Default)]
 pub(super) struct ForecastMetrics {

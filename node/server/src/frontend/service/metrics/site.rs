@@ -15,6 +15,8 @@ pub(crate) struct SiteMetrics {
     pub mails_failed: AtomicU64,
     pub mails_dropped: AtomicU64,
     pub mails_waiting: AtomicU64,
+    /// Accounts with a notice, in the cells that this node leads.
+    pub notices_waiting: AtomicU64,
 }
 
 impl SiteMetrics {
@@ -28,6 +30,7 @@ impl SiteMetrics {
         ] {
             to.counter(name, help, count.load(Relaxed))?;
         }
-        to.gauge("mails_waiting", "Mails that wait for the mail server", signed(self.mails_waiting.load(Relaxed)))
+        let waiting = self.mails_waiting.load(Relaxed) + self.notices_waiting.load(Relaxed);
+        to.gauge("mails_waiting", "Mails that wait for the mail server", signed(waiting))
     }
 }

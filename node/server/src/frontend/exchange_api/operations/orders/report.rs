@@ -103,6 +103,7 @@ impl From<Refusal> for Failure {
             | R::MarketDecided
             | R::NoStartTime
             | R::MatchBegun
+            | R::RelatedMarketChanged
             | R::ScoreConflict
             | R::NotAMatch
             | R::OtherTeams

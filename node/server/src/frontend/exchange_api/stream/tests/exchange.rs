@@ -89,7 +89,7 @@ impl Exchange {
     pub fn node(&self) -> Arc<State> {
         let (backend, stop) = (Arc::new(self.clone()), CancellationToken::new());
         let api = Api::new(backend, self.clock.clone(), Arc::new(Counting::default()), Limits::default(), stop);
-        Arc::new(State::new(api, "GBP".into()))
+        Arc::new(State::new(api))
     }
 
     pub fn set_down(&self, is_down: bool) {
