@@ -66,7 +66,7 @@ fn enum_encoding_is_stable() {
             UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
             FillOrKillNotAllowed CashOutPending FinishingOrderRequired
             MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
-            NothingToCorrect CorrectionTooLarge CorrectionUnpaid
+            NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

@@ -14,6 +14,7 @@ use crate::golden::{
     place, replace,
     sportsbook::TERMS,
 };
+use stakehold_actors::domain::{command::Oversight, oversight::admin::Safeguards};
 
 #[test]
 fn message_encoding_is_stable() {
@@ -69,6 +70,7 @@ fn message_encoding_is_stable() {
             "correction": Message::Correction(_) => Message::Correction(Box::new(
                 stakehold_actors::domain::oversight::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
             )),
+            "rules": Message::Oversight(_) => Oversight::Rules(Policy::default(), Safeguards::NEW).into(),
         });
     });
 }

@@ -234,6 +234,7 @@ fn sent(message: &Message) -> Option<Sent> {
         | Message::Barred { .. }
         | Message::Forget { .. }
         | Message::Unverified { .. }
+        | Message::Oversight(_)
         | Message::Correction(_)
         | Message::Sportsbook(_) => return None,
     })

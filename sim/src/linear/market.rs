@@ -25,7 +25,7 @@ pub(super) struct State {
     status: MarketStatus,
     in_play: bool,
     epoch: u64,
-    /// Its start has passed while it was not open. Unless that was moved since, it opens only in play.
+    /// Its start has passed. Unless that was moved since, it opens only in play.
     has_missed_start: bool,
     auctions: Auctions,
     verdicts: Vec<Option<Verdict>>,
@@ -98,7 +98,7 @@ impl State {
     fn change(&self, op: &Op) -> Result<State, Refusal> {
         use MarketStatus::{Closed, Inactive, Open, Suspended};
         match (op, self.status) {
-            (Op::Start { .. }, Open) if !self.in_play => Ok(self.enter(Suspended)),
+            (Op::Start { .. }, Open) if !self.in_play => Ok(State { has_missed_start: true, ..self.enter(Suspended) }),
             (Op::Start { .. }, Inactive | Suspended) if !self.in_play => {
                 Ok(State { has_missed_start: true, ..self.clone() })
             }

@@ -253,6 +253,7 @@ impl<'a> Facts<'a> {
             | Message::Barred { .. }
             | Message::Forget { .. }
             | Message::Unverified { .. }
+            | Message::Oversight(_)
             | Message::Correction(_)
             | Message::Sportsbook(_) => {}
         }

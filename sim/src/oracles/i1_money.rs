@@ -83,6 +83,7 @@ fn value(message: &Message) -> i128 {
         | Message::Barred { .. }
         | Message::Forget { .. }
         | Message::Unverified { .. }
+        | Message::Oversight(_)
         | Message::Correction(_)
         | Message::Sportsbook(_) => 0,
     }

@@ -389,7 +389,7 @@ fn name(refusal: Refusal) -> &'static str {
         UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
-        NothingToCorrect CorrectionTooLarge CorrectionUnpaid
+        NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

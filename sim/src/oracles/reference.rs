@@ -22,6 +22,7 @@ mod matches;
 mod matching;
 mod payments;
 mod protocol;
+mod related;
 mod reserve;
 mod rules;
 mod sportsbook;
@@ -318,6 +319,7 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             | Message::Barred { .. }
             | Message::Forget { .. }
             | Message::Unverified { .. }
+            | Message::Oversight(_)
             | Message::Sportsbook(_) => {}
         }
     }

@@ -7,7 +7,7 @@ use stakehold_actors::domain::{
 };
 
 use super::{
-    cell::Cell,
+    cell::{Cell, KNOWN_OUTCOMES},
     lines,
     market::{Market, worst},
     matching::{No, With},
@@ -61,7 +61,9 @@ impl Market {
     /// Each runner that needs a hedge, with its side and pot.
     fn hedges_needed(&self, call: &CashOut) -> Vec<(RunnerId, Side, i128)> {
         let contest = if self.definition.winners == 0 { 2 } else { self.live.len().max(1) };
-        self.live.chunks(contest).flat_map(|runners| self.hedges_among(call, runners)).collect()
+        let hedged =
+            |runners: &[RunnerId]| Vec::from_iter(runners.iter().copied().filter(|id| !self.ruled_out.contains(id)));
+        self.live.chunks(contest).flat_map(|runners| self.hedges_among(call, &hedged(runners))).collect()
     }
 
     /// The same for the runners of one line, or all.
@@ -101,6 +103,19 @@ impl Market {
         }
         let last = offers.last().map(|(price, _)| price).or(self.last.get(&order.runner));
         if last.is_some_and(|price| pot(1, *price) > left) { Ok(()) } else { Err(Refusal::NotFilled) }
+    }
+
+    /// The value if each hedge in `after` had matched its pot at the last traded price, less a tenth of those stakes.
+    fn fair_bound(&self, after: &Market, account: AccountId) -> Minor {
+        let (mut fair, mut stakes) = (after.clone(), 0);
+        for (runner, last) in &self.last {
+            let ((win, lose), hedged) = (self.position(account, *runner), after.position(account, *runner));
+            let pot = (hedged.0 - hedged.1) - (win - lose);
+            let stake = (100 * i128::from(pot) / i128::from(*last)) as i64;
+            fair.stake_mut(account).positions.insert(*runner, (win + pot - stake, lose - stake));
+            stakes += stake.abs();
+        }
+        Minor(fair.worst_profit(account) - stakes / 10)
     }
 
     /// The market after a cash-out, with the margins as they were, and the answer.
@@ -151,7 +166,9 @@ impl Market {
             Err(if has_skipped { Refusal::InvalidProfitRatio } else { Refusal::NothingToCashOut })
         } else if -value.0 > exposure_before {
             Err(Refusal::ExposureWouldRise)
-        } else if Some(value) < call.min_value {
+        } else if Some(value)
+            < call.min_value.or_else(|| (with.format >= KNOWN_OUTCOMES).then(|| self.fair_bound(&copy, account)))
+        {
             Err(Refusal::ValueTooLow)
         } else {
             Ok((copy, CashedOut { value, exposure, cancelled: cancelled as u32, orders }))

@@ -10,6 +10,7 @@ use stakehold_actors::{
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
         listing::{catalogue::Catalogue, events::Event, options::NonRunners},
         ordering::{batch::Amendments, cash_out::CashedOut},
+        oversight::admin::AdminCommand,
         sportsbook::TicketId,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },
@@ -64,6 +65,8 @@ pub(super) const CATALOGUE: u16 = 11;
 const PRODUCTS: u16 = 11;
 /// From this format on there are firm delays, finishing orders and the stricter sportsbook.
 pub(super) const SAFEGUARDS: u16 = 12;
+/// From this format on no offer stands on a known outcome, a cash-out is bounded, and a payout is revised.
+pub(super) const KNOWN_OUTCOMES: u16 = 13;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -380,6 +383,13 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::Sportsbook(command) => self.book_command(command, busy),
+            Command::By(by)
+                if let Command::Admin(admin) = &by.command
+                    && let AdminCommand::DismissNews { market } = **admin =>
+            {
+                self.market(market)?.news.clear();
+                Ok(Verdict::Done)
+            }
             Command::Login(_)
             | Command::By(_)
             | Command::Admin(_)
@@ -410,6 +420,14 @@ impl Cell {
                 market.removals = runners.filter(|runner| !market.live.contains(runner)).collect();
             }
             self.date_ceilings();
+        }
+        if before < KNOWN_OUTCOMES && format >= KNOWN_OUTCOMES {
+            for id in Vec::from_iter(self.markets.keys().copied()) {
+                self.rule_out(id);
+                let (now, market) = (self.stamp, self.markets.get_mut(&id).expect("it was listed"));
+                let has_begun = market.definition.start.is_some_and(|start| start <= now);
+                market.missed_start |= has_begun && market.status == MarketStatus::Suspended;
+            }
         }
     }
 
@@ -517,11 +535,14 @@ impl Cell {
             Command::UpdateMarket { market, update, .. } => self.update_market(*market, update),
             Command::RemoveRunner { market, runner, factor, .. } => {
                 let format = self.format;
-                self.live(*market, |market| market.remove(*runner, *factor, format))
+                self.live(*market, |market| market.remove(*runner, *factor, format))?;
+                self.spread_removal(*market, *runner);
+                Ok(Verdict::Done)
             }
             Command::Settle { market, result, .. } => {
                 self.require_places(*market, result)?;
                 self.live(*market, |market| market.settle(result).map(|()| Moves::default()))?;
+                self.spread_result(*market, result);
                 self.due.insert((self.stamp, Due::Settlement(*market)));
                 Ok(Verdict::Done)
             }
@@ -601,6 +622,7 @@ impl Cell {
         } else if let Some(market) = self.markets.get_mut(&market) {
             market.missed_start = self.format >= SAFEGUARDS;
         }
+        self.markets.entry(market).and_modify(|market| market.missed_start |= self.format >= KNOWN_OUTCOMES);
     }
 
     pub(super) fn heartbeat(&mut self, account: AccountId, timeout_ms: u64) -> Result<Verdict, Refusal> {

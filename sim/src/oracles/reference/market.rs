@@ -150,6 +150,10 @@ pub struct Market {
     /// Whether the reserve also has the bound by scale.
     pub is_scaled: bool,
     pub missed_start: bool,
+    /// The runners that the score has decided.
+    pub ruled_out: Vec<RunnerId>,
+    /// The non-runners of related markets, and `None` for a result there.
+    pub news: Vec<Option<RunnerId>>,
     /// The removed runners in their order, as far as the format records it.
     pub removals: Vec<RunnerId>,
     pub finishing_order: Vec<Vec<RunnerId>>,
@@ -200,6 +204,8 @@ impl Market {
             waiting: vec![],
             is_scaled: false,
             missed_start: false,
+            ruled_out: vec![],
+            news: vec![],
             removals: vec![],
             finishing_order: vec![],
             version: 0,

@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
 use stakehold_raft::ids::kind;
 
 use super::{
-    cell::{Cell, Due, SAFEGUARDS},
+    cell::{Cell, Due, KNOWN_OUTCOMES, SAFEGUARDS},
     lifecycle::Moves,
     lines,
     market::Market,
@@ -129,6 +129,9 @@ impl Cell {
 
     pub(super) fn may_open(&self, id: MarketId) -> Result<(), Refusal> {
         let market = self.markets.get(&id).filter(|market| market.status != MarketStatus::Closed);
+        if market.is_some_and(Market::awaits_news) {
+            return Err(Refusal::RelatedMarketChanged);
+        }
         match market.and_then(|market| Some((market, self.matches.get(&market.definition.event)?))) {
             Some((market, known)) if known.is_decided(market) => Err(Refusal::MarketDecided),
             Some((_, Match { start: None, .. })) => Err(Refusal::NoStartTime),
@@ -143,6 +146,28 @@ impl Cell {
 
     /// Whether the house refuses the runner: it wins after no further goals, or its goal line is not clear of the total.
     pub(super) fn is_ruled_out(&self, market: &Market, runner: RunnerId) -> bool {
+        self.is_out_by(market, runner, 1)
+    }
+
+    /// The exchange takes no orders on such a runner either, but on a line that the total has not reached it does.
+    pub(super) fn rule_out(&mut self, id: MarketId) {
+        let market = &self.markets[&id];
+        if self.format < KNOWN_OUTCOMES || market.status == MarketStatus::Closed {
+            return;
+        }
+        let ruled_out = Vec::from_iter(market.live.iter().copied().filter(|runner| self.is_out_by(market, *runner, 0)));
+        let _ = self.live(id, |market| {
+            for at in market.all_open() {
+                if ruled_out.contains(&market.orders[at].runner) {
+                    market.lapse(at);
+                }
+            }
+            market.ruled_out = ruled_out;
+            Ok(market.release_all())
+        });
+    }
+
+    fn is_out_by(&self, market: &Market, runner: RunnerId, quarters: i32) -> bool {
         let Some(known) = self.matches.get(&market.definition.event) else { return false };
         let Some((_, rule, _)) = known.markets.iter().find(|(id, ..)| *id == market.id) else { return false };
         let now = known.board.live.unwrap_or_default();
@@ -153,13 +178,13 @@ impl Cell {
                 if all.iter().any(|(id, fraction)| *id == runner && fraction.numerator == 0))
         };
         match rule.kind {
-            RuleKind::GoalLine => runner.handicap().quarters() <= 4 * i32::from(now.home + now.away) + 1,
+            RuleKind::GoalLine => runner.handicap().quarters() <= 4 * i32::from(now.home + now.away) + quarters,
             RuleKind::CorrectScore | RuleKind::HalfTimeFullTime => !(0..81).map(|n| (n / 9, n % 9)).any(wins),
             _ => false,
         }
     }
 
-    fn halt(&mut self, market: MarketId) -> Result<Verdict, Refusal> {
+    pub(super) fn halt(&mut self, market: MarketId) -> Result<Verdict, Refusal> {
         self.dispatch(&Command::Suspend { market }, false)
     }
 
@@ -185,7 +210,8 @@ impl Cell {
                 known.markets.push((id, new.rule.clone(), 0));
             }
         }
-        self.matches.insert(event, known);
+        self.matches.insert(event, known.clone());
+        known.markets.iter().for_each(|(id, ..)| self.rule_out(*id));
         Ok(())
     }
 
@@ -245,6 +271,7 @@ impl Cell {
             } else if self.may_open(id).is_err() {
                 let _ = self.halt(id);
             }
+            self.rule_out(id);
         }
         Ok(())
     }

@@ -87,6 +87,9 @@ impl Market {
 
     pub fn check_terms(&self, order: &OrderRequest) -> Result<(), Refusal> {
         self.runs(order.runner)?;
+        if self.ruled_out.contains(&order.runner) {
+            return Err(Refusal::RunnerRemoved);
+        }
         if !on_ladder(order.price) {
             return Err(Refusal::InvalidOdds);
         }

@@ -16,7 +16,11 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::{Real, cell::Cell, wallet::MAX_BALANCE};
+use super::{
+    Real,
+    cell::{Cell, KNOWN_OUTCOMES},
+    wallet::MAX_BALANCE,
+};
 use crate::oracles::{Violation, ensure};
 
 /// From this format on there are payments.
@@ -100,10 +104,10 @@ impl Payment {
             && !self.by_staff
     }
 
-    /// All that an observation can change of a captured deposit.
-    fn summary(&self) -> (Status, bool, i64, BTreeMap<&String, i64>) {
+    /// All that an observation can change of a finished payment.
+    fn summary(&self) -> (Status, bool, i64, BTreeMap<&String, i64>, bool) {
         let has_failed = self.dropped || self.seen.iter().any(|seen| seen.facts.failed);
-        (self.status(), has_failed, self.refunded(), self.disputes())
+        (self.status(), has_failed, self.refunded(), self.disputes(), self.seen.iter().any(|seen| seen.facts.completed))
     }
 
     /// The sums that a deposit has had captured, refunded and charged back.
@@ -150,7 +154,11 @@ impl Cell {
         let before = self.payments[at].clone();
         let mut after = self.changed(before.clone(), command)?;
         if after.summary() != before.summary() {
-            let must_differ = self.format >= SAFEGUARDS && before.status() == Status::Captured;
+            let is_revisable = before.seen.iter().any(|seen| seen.facts.completed || seen.facts.returned);
+            let must_differ = match before.call.flow {
+                Flow::Deposit => self.format >= SAFEGUARDS && before.status() == Status::Captured,
+                Flow::Withdrawal => self.format >= KNOWN_OUTCOMES && is_revisable,
+            };
             after.updated = if must_differ { self.stamp.max(before.updated + 1) } else { self.stamp };
         }
         self.move_payment(&before, &after)?;
@@ -295,12 +303,16 @@ impl Cell {
                 }
             }
             PaymentCommand::Revise { seen, read, .. } => {
-                if status == Status::Captured
-                    && *read == payment.updated
-                    && seen.facts.completed
-                    && payment.matches(seen)
-                {
+                let is_revisable = match status {
+                    Status::Captured => seen.facts.completed,
+                    Status::Paid | Status::Returned => {
+                        self.format >= KNOWN_OUTCOMES && (seen.facts.completed || seen.facts.returned)
+                    }
+                    _ => false,
+                };
+                if is_revisable && *read == payment.updated && payment.matches(seen) {
                     let mut only = seen.clone();
+                    only.facts.completed |= payment.seen.iter().any(|earlier| earlier.facts.completed);
                     only.facts.failed = payment.summary().1;
                     for (id, dispute) in payment.seen.iter().rev().flat_map(|earlier| &earlier.facts.disputes) {
                         only.facts.disputes.entry(id.clone()).or_insert(*dispute);

@@ -15,8 +15,8 @@ use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
     cell::{
-        ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
-        STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
+        ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, KNOWN_OUTCOMES,
+        Outcome, STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
     },
     each_once,
     lifecycle::Moves,
@@ -58,6 +58,7 @@ impl Cell {
             }
             Message::CancelTakenIn { account } => self.cancel_taken_in(*account),
             Message::Correction(message) => self.correction_message(message),
+            Message::Oversight(_) => self.raise(KNOWN_OUTCOMES),
             Message::Marker { .. }
             | Message::Policy(_)
             | Message::Standing { .. }

@@ -66,7 +66,7 @@ pub mod markets;
 pub mod matches;
 pub mod members;
 pub mod named;
-mod new_market;
+pub mod new_market;
 mod order_state;
 pub mod orders;
 pub mod payments;

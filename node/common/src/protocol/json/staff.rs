@@ -7,7 +7,7 @@ use stakehold_actors::domain::{
 };
 use utoipa::ToSchema;
 
-use super::{acts::ActActor, logins::network_texts, mirror, named, time};
+use super::{acts::ActActor, logins::network_texts, named, time};
 use stakehold_actors::domain::oversight::admin::{AdminCommand, PAYOUT_REST_S, Safeguards};
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

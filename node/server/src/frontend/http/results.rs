@@ -66,7 +66,8 @@ impl Call<'_, '_> {
             self.require_same_runner(market, other.market, runner).await?;
             let (market, factor, reference) = (other.market, other.factor, self.input.reference(None));
             let request = Request::RemoveRunner { market, runner, factor, reference };
-            bounds::check(&request).map_err(Problem::invalid).and(request.validate().map_err(Problem::from))?;
+            bounds::check(&request).map_err(Problem::invalid)?;
+            request.validate().map_err(ApiError::from)?;
         }
         let reference = self.reference(reference)?;
         let reply = self.call(Request::RemoveRunner { market, runner, factor, reference: reference.clone() }).await?;

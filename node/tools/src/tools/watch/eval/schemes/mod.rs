@@ -58,7 +58,7 @@ pub fn inject(tape: &Tape, crowd: &Crowd, script: &mut Script, dice: &mut Dice) 
                 Rule::Takeover => cheat.take_over(5_000.0 * times),
                 Rule::Debt => cheat.leave_debt(20_000.0 * times),
                 Rule::Odds => cheat.move_odds(0.1 * times),
-                Rule::Traffic | Rule::Anomaly | Rule::Chargeback | Rule::Payment => {}
+                Rule::Traffic | Rule::Anomaly | Rule::Chargeback | Rule::Payment | Rule::Exclusion => {}
             }
             // A scheme that the market has no room for opens no account.
             if !cheat.subjects.is_empty() {
