@@ -8,8 +8,8 @@ WORKDIR /node
 VOLUME ["/node"]
 EXPOSE 8080/tcp 9080/udp
 STOPSIGNAL SIGTERM
-# For a cluster made with `init --tls`, run it with STAKEHOLD_URL=https://127.0.0.1:8080.
-ENV STAKEHOLD_URL=http://127.0.0.1:8080
+# For a node without TLS, run it with STAKEHOLD_URL=http://127.0.0.1:8080.
+ENV STAKEHOLD_URL=https://127.0.0.1:8080
 HEALTHCHECK --interval=5s --timeout=4s --start-period=20s --retries=3 CMD ["/stakehold", "health", "--ca", "/node/ca.pem"]
 ENTRYPOINT ["/stakehold"]
 CMD ["serve", "--config", "/node/node.toml"]

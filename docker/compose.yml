@@ -11,6 +11,12 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   networks: [mesh]
+  environment:
+    # The ports are published on loopback only. STAKEHOLD_URL is for the image's health check.
+    STAKEHOLD_TLS_HTTP: "false"
+    STAKEHOLD_URL: http://127.0.0.1:8080
+    # For Prometheus. It needs no token, so it is not published.
+    STAKEHOLD_LISTEN_METRICS: 0.0.0.0:8090
 
 services:
   n1:

@@ -57,6 +57,7 @@ start_plain() {
         docker run -d --name "$project-n$n-1" --hostname "n$n" --network "${project}_mesh" --network-alias "n$n" \
             --restart unless-stopped --stop-timeout 20 --user "$STAKEHOLD_UID:$STAKEHOLD_GID" \
             --read-only --cap-drop ALL --security-opt no-new-privileges:true \
+            -e STAKEHOLD_TLS_HTTP=false -e STAKEHOLD_URL=http://127.0.0.1:8080 \
             -v "$home/cluster/n$n:/node" \
             -p "127.0.0.1:$((http + n - 1)):8080/tcp" -p "127.0.0.1:$((quic + n - 1)):9080/udp" "$image" >/dev/null
     done
@@ -111,7 +112,7 @@ if [ ! -e "$cluster" ]; then
     # Under another name until it is whole: what broke off is begun anew.
     rm -rf "$cluster.new"
     found=$("$home/stakehold" init --dir "$cluster.new" --nodes 3 --host 'n{node}' --same-ports --listen 0.0.0.0 \
-        --http-port 8080 --quic-port 9080 --json ${STAKEHOLD_GROUPS:+--groups "$STAKEHOLD_GROUPS"})
+        --no-tls --http-port 8080 --quic-port 9080 --json ${STAKEHOLD_GROUPS:+--groups "$STAKEHOLD_GROUPS"})
     (umask 077 && printf '%s\n' "$found" | sed 's/.*"operator_token":"\([^"]*\)".*/\1/' >"$cluster.new/operator.token")
     if [ "$(id -u)" = 0 ]; then chown -R "$STAKEHOLD_UID:$STAKEHOLD_GID" "$cluster.new"/n?; fi
     mv "$cluster.new" "$cluster"

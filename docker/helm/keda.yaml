@@ -1,5 +1,5 @@
 # Scales the release `stakehold` as its forecast asks. This example has not been run against KEDA.
-# Set edge.autoscaled and storage.autoscaled in the chart, and create both join tokens first.
+# Set admitNodes, edge.autoscaled and storage.autoscaled in the chart, and create both join tokens first.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:

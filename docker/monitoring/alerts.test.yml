@@ -118,3 +118,28 @@ tests:
       - {expr: &payment_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname=~"Pay.*"})', eval_time: 55m, exp_samples: []}
       - {expr: *payment_alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="PayoutIsStuck"}', value: 1}]}
       - {expr: *payment_alerts, eval_time: 125m, exp_samples: [{labels: '{alertname="PaymentsNotReconciled"}', value: 1}]}
+  - name: a setting is disputed during a rollout and then for 45 minutes, while n2 is cut off with an old view
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x90}
+      - {series: 'stakehold_ready{instance="n1"}', values: 1x90}
+      - {series: 'stakehold_ready{instance="n2"}', values: 0x90}
+      - {series: 'stakehold_settings_disputed{instance="n1"}', values: 1x19 0x9 2x44 0x15}
+      - {series: 'stakehold_settings_disputed{instance="n2"}', values: 1x90}
+    promql_expr_test:
+      - {expr: &setting_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="SettingsDisputed"})', eval_time: 19m, exp_samples: []}
+      - {expr: *setting_alerts, eval_time: 55m, exp_samples: []}
+      - {expr: *setting_alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="SettingsDisputed"}', value: 1}]}
+      - {expr: *setting_alerts, eval_time: 80m, exp_samples: []}
+  - name: after an upgrade, n2 is scraped at the API's port for half an hour, and the operator chooses a policy after 20 minutes
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x40}
+      - {series: 'stakehold_ready{instance="n1"}', values: 1x40}
+      - {series: 'stakehold_staff_unwatched{instance="n1"}', values: 1x19 0x20}
+      - {series: 'stakehold_business_figures{instance="n1"}', values: 1x40}
+      - {series: 'stakehold_business_figures{instance="n2"}', values: 0x29 1x10}
+    promql_expr_test:
+      - {expr: *alerts, eval_time: 7m, exp_samples: [{labels: '{alertname="StaffUnwatched"}', value: 1}]}
+      - {expr: *alerts, eval_time: 25m, exp_samples: [{labels: '{alertname="BusinessFiguresMissing",instance="n2"}', value: 1}]}
+      - {expr: *alerts, eval_time: 35m, exp_samples: []}

@@ -146,3 +146,22 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "No reconciliation has completed for {{ $value | humanizeDuration }}. `stakehold ctl payments reconcile` shows why."
+      - alert: SettingsDisputed
+        # A rolling restart that changes a setting disputes it for a while.
+        expr: max(stakehold_settings_disputed and on (instance) stakehold_ready == 1) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Storage nodes name other values for {{ $value }} of the cluster's settings. `stakehold ctl cluster settings` shows which."
+      - alert: StaffUnwatched
+        expr: max(stakehold_staff_unwatched and on (instance) stakehold_ready == 1) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "One member of staff can credit and pay out any amount. Choose with `stakehold ctl policy set --four-eyes`."
+      - alert: BusinessFiguresMissing
+        expr: stakehold_business_figures == 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} is scraped without its figures on money and customers, so their alerts cannot fire. Scrape its `listen.metrics`."

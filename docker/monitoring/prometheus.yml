@@ -5,4 +5,5 @@ rule_files: [alerts.yml]
 scrape_configs:
   - job_name: stakehold
     static_configs:
-      - targets: ["n1:8080", "n2:8080", "n3:8080"]
+      # Each node's listen.metrics. The API's port would leave out the business figures.
+      - targets: ["n1:8090", "n2:8090", "n3:8090"]

@@ -20,7 +20,13 @@ locals {
   }
 
   environment = {
-    for name, node in var.nodes : name => merge(local.settings, { JOIN_FLAGS = lookup(local.join_flags, name, "") })
+    for name, node in var.nodes : name => merge(
+      # A founder's node.toml has the choice of `stakehold init`.
+      node.role == "founder" ? {} : { STAKEHOLD_TLS_HTTP = "true" },
+      local.settings,
+      node.metrics == null ? {} : { STAKEHOLD_LISTEN_METRICS = node.metrics },
+      { JOIN_FLAGS = lookup(local.join_flags, name, "") },
+    )
   }
 
   cloud_config = {

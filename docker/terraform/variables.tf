@@ -1,12 +1,13 @@
 # Every value ends up in the state and in the machines' user data, so none may be a secret.
 
 variable "nodes" {
-  description = "The nodes by name. A founder has its files from `stakehold init`. The others join, and are reached at `host`."
+  description = "The nodes by name. A founder has its files from `stakehold init`. The others join, and are reached at `host`. `metrics` is a private address and port for Prometheus."
   type = map(object({
-    role   = string
-    host   = optional(string)
-    zone   = optional(string)
-    listen = optional(string, "0.0.0.0")
+    role    = string
+    host    = optional(string)
+    zone    = optional(string)
+    listen  = optional(string, "0.0.0.0")
+    metrics = optional(string)
   }))
 
   validation {
@@ -30,6 +31,12 @@ variable "nodes" {
       for node in var.nodes : can(regex("^[][A-Za-z0-9.:/_-]+$", join("", compact([node.host, node.zone, node.listen]))))
     ])
     error_message = "A host, zone or listen address has no spaces or quotes."
+  }
+  validation {
+    condition = alltrue([
+      for node in var.nodes : node.metrics == null || can(regex("^([1-9][0-9.]+|\\[[0-9a-f:]*[1-9a-f][0-9a-f:]*\\]):[0-9]+$", node.metrics))
+    ])
+    error_message = "The metrics need no token, so give one private address with its port, such as 10.0.0.1:8091."
   }
 }
 
@@ -76,7 +83,7 @@ variable "quic_port" {
 }
 
 variable "settings" {
-  description = "Settings of all nodes, such as { \"log.format\" = \"json\" }."
+  description = "Settings of all nodes, such as { \"log.format\" = \"json\" }. Nodes that join serve TLS unless \"tls.http\" is false here."
   type        = map(string)
   default     = {}
 

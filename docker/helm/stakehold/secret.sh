@@ -1,7 +1,7 @@
 #!/bin/sh
 # Prints the Secret with the founders' files, from the directory that `stakehold init` wrote:
 #   secret.sh RELEASE DIR | kubectl apply --server-side -f -
-# It leaves out each node's data/, whose permit would found a second cluster on an empty volume.
+# It leaves out ca.key, and each node's data/, whose permit would found a second cluster on an empty volume.
 set -eu
 if [ $# -ne 2 ] || [ ! -f "$2/n1/founding.json" ]; then
     echo "usage: secret.sh RELEASE DIR, where DIR is the --dir of \`stakehold init\`" >&2
@@ -17,7 +17,6 @@ entry() {
 entries() {
     entry ca.pem ca.pem
     entry founding.json n1/founding.json
-    if [ -f ca.key ]; then entry ca.key ca.key; fi
     for node in n[0-9]*; do
         for file in node.toml node.pem node.key; do
             entry "$node.$file" "$node/$file"

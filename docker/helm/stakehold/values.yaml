@@ -7,8 +7,9 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# These must agree with `stakehold init`, and cannot change afterwards.
+# These are as `stakehold init` recorded them. The chart refuses others.
 founders: 3
+# With false, clients and the chart's own pods send tokens in the clear.
 tls: true
 clusterDomain: cluster.local
 ports:
@@ -18,17 +19,19 @@ ports:
 # "[::]" for pods with IPv6 addresses.
 listen: 0.0.0.0
 
-# Run `stakehold found` after `helm install`. Turn it off if a tool runs install hooks on every sync.
+# Run `stakehold found` after `helm install`, unless this cluster was founded before. A tool that only renders the chart
+# cannot tell, and needs false after its first sync.
 found: true
 
-# Give the storage pods the CA's key, without which no node can join.
-admitNodes: true
+# Give the storage pods the CA's key, from the Secret RELEASE-ca. They need it only while nodes join.
+admitNodes: false
 
 # How long a stopping node keeps serving while its endpoint is withdrawn, and then finishes requests in flight.
 drainDelayMs: 5000
 drainMs: 10000
 
-# Settings of all nodes, with _ for the dot, such as `limits_account_rate: 500`.
+# Settings of all nodes, with _ for the dot, such as `limits_account_rate: 500`. A cluster setting changes once the
+# storage pods have restarted, and keeps its value if you remove it here.
 settings:
   log_format: json
 
@@ -41,7 +44,7 @@ extraVolumeMounts: []
 caConfigMap: ""
 
 storage:
-  # Pods beyond the founders join with a token. Decommission a node before you lower this.
+  # Pods beyond the founders join with a token. The chart removes a pod only after its node is decommissioned.
   replicas: 3
   # Keep the number of replicas that an autoscaler has set.
   autoscaled: false
@@ -81,6 +84,15 @@ service:
   type: ClusterIP
   annotations: {}
 
+# A port with all metrics, without a token or TLS. Only the headless Services carry it.
+metrics:
+  enabled: false
+  port: 8090
+  # Who may connect to it, in the form of a NetworkPolicy's `from`.
+  from: []
+  # The policy leaves the nodes' other ports open to all. Turn it off if you have your own.
+  networkPolicy: true
+
 # The Betfair-compatible API and its stream, with the Service RELEASE-exchange. It selects `service.component`.
 exchangeApi:
   enabled: false
@@ -93,16 +105,23 @@ payments:
   # A Secret with the key stripe.secrets, generic.secrets or both. The providers' URLs go in `settings`.
   secret: ""
 
+# Each of the next three must be set up or declined.
 encryption:
   # A Secret with the key encryption.keys. Nodes and backups then encrypt their data with it.
   secret: ""
+  declined: false
 
 ledgerLog:
   # A Secret with the key log.key. Storage nodes then sign the ledger log with it.
   secret: ""
+  declined: false
 
 backup:
   enabled: false
+  # Also for a backup that runs outside the chart.
+  declined: false
+  # Replaces `encryption.secret` for the backup.
+  encryptionSecret: ""
   # Set either `claim`, an existing PersistentVolumeClaim, or `s3.url`.
   claim: ""
   s3:
@@ -117,6 +136,10 @@ backup:
     cloudIdentity: false
     # Replaces the top-level `caConfigMap` for the backup.
     caConfigMap: ""
+    # Upload the backup without a key, although it holds second factors and signing secrets.
+    unencrypted: false
+    # Allow an `endpoint` without TLS.
+    allowPlain: false
   serviceAccountName: ""
   resources: {}
   prune:
@@ -127,6 +150,8 @@ backup:
 # The fraud watcher.
 watch:
   enabled: false
+  # A Secret whose key `token` is a service key with the role risk.
+  tokenSecret: ""
   # A ConfigMap with the key watch.toml. Empty for the default rules.
   settingsConfigMap: ""
   volume:

@@ -21,6 +21,13 @@ class Pod:
     process: Process | None = None
     is_ready: bool = False
     reported: dict | None = None
+    mounts: list | None = None
+
+    def key_files(self):
+        """The paths of the key files that the container can read."""
+        return {
+            f"{path}/{key.relative_to(source)}" for source, path, _ in self.mounts for key in source.rglob("*.key*")
+        }
 
 
 class Kubelet:
@@ -125,13 +132,17 @@ class Kubelet:
             environment |= self.secret(source["secretRef"]["name"])
         for variable in container.get("env", []):
             environment[variable["name"]] = self.value(pod, variable).replace("0.0.0.0", pod.address)
-        arguments = [re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], word) for word in container["args"]]
+
+        def expand(text):
+            return re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], text)
+
         volumes = {volume["name"]: volume for volume in pod.object["spec"].get("volumes", [])}
-        mounts = [
-            (self.volume(pod, volumes[mount["name"]]), mount["mountPath"], not mount.get("readOnly"))
-            for mount in container.get("volumeMounts", [])
-        ]
-        command = self.command(mounts, *arguments)
+        pod.mounts = []
+        for mount in container.get("volumeMounts", []):
+            source = self.volume(pod, volumes[mount["name"]]) / expand(mount.get("subPathExpr", ""))
+            source.mkdir(exist_ok=True)
+            pod.mounts.append((source, mount["mountPath"], not mount.get("readOnly")))
+        command = self.command(pod.mounts, *map(expand, container["args"]))
         pod.process = self.processes.start(pod.object["metadata"]["name"], *command, env=environment)
 
     def value(self, pod, variable):
@@ -166,5 +177,6 @@ class Kubelet:
                 raise NotImplementedError(volume)
         directory.mkdir(parents=True, exist_ok=True)
         for name, text in files.items():
+            (directory / name).parent.mkdir(exist_ok=True)
             (directory / name).write_text(text)
         return directory

@@ -9,16 +9,39 @@ import yaml
 from local import DOCKER, init, refusal, run
 
 CHART = DOCKER / "helm/stakehold"
-S3 = "backup.enabled=true,backup.s3.url=s3://backups/exchange"
+TEMPLATE = ["helm", "template", "stakehold", CHART]
+DECLINED = "backup.declined=true,encryption.declined=true,ledgerLog.declined=true"
+# These suit both --set and --set-json.
+BACKUP = "backup.declined=false,backup.enabled=true"
+ENCRYPTED = 'encryption.declined=false,encryption.secret="my-keys"'
+CLAIM = f'{BACKUP},backup.claim="disk"'
+WATCH = 'watch.enabled=true,watch.tokenSecret="my-risk"'
+S3 = f"{BACKUP},backup.s3.url=s3://backups/exchange"
+REACHABLE_S3 = f"{S3},backup.s3.keysSecret=keys,caConfigMap=bundle"
 
 
-def render(values):
-    documents = yaml.safe_load_all(run("helm", "template", "stakehold", CHART, "--set-json", values))
+def render(values, flag="--set-json"):
+    documents = yaml.safe_load_all(run(*TEMPLATE, flag, f"{DECLINED},{values}"))
     return {(document["kind"], document["metadata"]["name"]): document for document in documents if document}
 
 
+def pods(objects):
+    """The pod of each workload, by its component."""
+    specs = {name: found["spec"].get("jobTemplate", found)["spec"] for (_, name), found in objects.items()}
+    return {name.split("-")[1]: spec["template"]["spec"] for name, spec in specs.items() if "template" in spec}
+
+
+def holders(objects, text):
+    return {component for component, pod in pods(objects).items() if text in str(pod)}
+
+
 def test_the_chart_passes_lint():
-    run("helm", "lint", "--strict", CHART)
+    run("helm", "lint", "--strict", CHART, "--set", DECLINED)
+
+
+def test_the_default_values_are_refused_with_every_open_choice():
+    message = refusal(*TEMPLATE)
+    assert re.findall(r"(\w+)\.declined", message) == ["backup", "encryption", "ledgerLog"]
 
 
 @pytest.mark.parametrize(
@@ -31,7 +54,22 @@ def test_the_chart_passes_lint():
         ("storage.replicas=2", "storage.replicas must be at least founders"),
         ("service.component=edge", "edge.replicas is 0"),
         ("settings.data=/tmp", "settings.data is set by the chart"),
-        ("backup.enabled=true", "either backup.claim or backup.s3.url"),
+        ("settings.listen_metrics=:1", "settings.listen_metrics is set by the chart"),
+        ("backup.declined=false", "backup.declined"),
+        ("backup.enabled=true,backup.claim=disk", "backup.declined"),
+        ("encryption.declined=false", "encryption.declined"),
+        ("encryption.secret=keys", "encryption.declined"),
+        ("ledgerLog.declined=false", "ledgerLog.declined"),
+        (REACHABLE_S3, "backup.encryptionSecret or backup.s3.unencrypted"),
+        (f"{REACHABLE_S3},{ENCRYPTED},backup.s3.unencrypted=true", "remove backup.s3.unencrypted"),
+        (f"{REACHABLE_S3},{ENCRYPTED},backup.s3.endpoint=http://s3", "backup.s3.allowPlain"),
+        ("tls=false,settings.site_url=https://example.org", "settings.trusted_proxies"),
+        ("settings.payments_stripe_url=https://example.org", "no CA bundle for settings.payments_stripe_url"),
+        ("settings.mail_url=smtps://example.org:465", "no CA bundle for settings.mail_url"),
+        ("metrics.enabled=true", "metrics.from"),
+        ("edge.autoscaled=true", "set admitNodes"),
+        ("watch.enabled=true", "watch.tokenSecret"),
+        (BACKUP, "either backup.claim or backup.s3.url"),
         (f"{S3},backup.claim=disk", "either backup.claim or backup.s3.url"),
         (S3, "either backup.s3.keysSecret or backup.s3.cloudIdentity"),
         (f"{S3},backup.s3.keysSecret=keys", "the image has no CA bundle"),
@@ -44,11 +82,11 @@ def test_the_chart_passes_lint():
     ],
 )
 def test_bad_values_are_refused_by_name(values, message):
-    assert message in refusal("helm", "template", "stakehold", CHART, "--set", values)
+    assert message in refusal(*TEMPLATE, "--set", f"{DECLINED},{values}")
 
 
 def test_volumes_are_retained_and_disruptions_are_limited():
-    objects = render('backup={"enabled": true, "claim": "disk"}')
+    objects = render(CLAIM)
     assert objects["Deployment", "stakehold-backup"]["spec"]["strategy"] == {"type": "Recreate"}
     for name in ["stakehold-storage", "stakehold-edge"]:
         nodes, budget = objects["StatefulSet", name]["spec"], objects["PodDisruptionBudget", name]["spec"]
@@ -66,8 +104,10 @@ def test_a_large_setting_stays_a_whole_number():
 
 
 def test_the_encryption_keys_reach_every_pod_that_stores_data():
-    objects = render('backup={"enabled": true, "claim": "disk"},encryption.secret="my-keys"')
-    workloads = [found["spec"] for (kind, _), found in objects.items() if kind in ("StatefulSet", "Deployment", "CronJob")]
+    objects = render(f"{CLAIM},{ENCRYPTED}")
+    workloads = [
+        found["spec"] for (kind, _), found in objects.items() if kind in ("StatefulSet", "Deployment", "CronJob")
+    ]
     assert len(workloads) == 4
     for workload in workloads:
         pod = workload.get("jobTemplate", {"spec": workload})["spec"]["template"]["spec"]
@@ -80,7 +120,7 @@ def test_the_encryption_keys_reach_every_pod_that_stores_data():
 
 def test_the_ledger_logs_key_reaches_only_storage_pods_and_only_if_it_is_named():
     assert "log.key" not in str(render("found=true"))
-    objects = render('ledgerLog.secret="my-log"')
+    objects = render('ledgerLog.declined=false,ledgerLog.secret="my-log"')
     [(name, workload)] = [(name, found) for (_, name), found in objects.items() if "my-log" in str(found)]
     pod = workload["spec"]["template"]["spec"]
     volume = next(volume for volume in pod["volumes"] if volume["secret"]["secretName"] == "my-log")
@@ -90,27 +130,59 @@ def test_the_ledger_logs_key_reaches_only_storage_pods_and_only_if_it_is_named()
 
 def test_values_that_reuse_values_leaves_out_change_nothing():
     optional = ["payments", "caConfigMap", "extraEnv", "extraVolumes", "extraVolumeMounts", "exchangeApi", "watch"]
-    values = 'backup={"enabled": true, "claim": "disk"}'
-    assert render(",".join([values, *(f"{name}=null" for name in optional)])) == render(values)
+    optional += ["metrics", "backup.declined", "backup.encryptionSecret", "backup.s3.unencrypted"]
+    assert render(",".join([CLAIM, *(f"{name}=null" for name in optional)])) == render(CLAIM)
 
 
-def test_the_providers_secrets_reach_only_nodes():
-    objects = render('payments.secret="my-providers",watch.enabled=true,backup={"enabled": true, "claim": "disk"}')
-    holders = {key for key, found in objects.items() if "my-providers" in str(found)}
-    assert holders == {("StatefulSet", "stakehold-storage"), ("StatefulSet", "stakehold-edge")}
+def test_each_secret_reaches_only_the_pods_that_need_it():
+    objects = render(f'payments.secret="my-providers",{WATCH},{CLAIM},{ENCRYPTED},backup.encryptionSecret="my-own"')
+    assert holders(objects, "my-providers") == holders(objects, "my-keys") == {"storage", "edge"}
+    assert holders(objects, "my-own") == {"backup", "prune"}
+    assert holders(objects, "stakehold-operator") == {"found", "backup"}
+    assert holders(objects, "my-risk") == {"watch"}
+    assert holders(objects, "node.key") == {"storage"}
+    assert not holders(objects, "ca.key")
+    assert holders(render(f"{WATCH},{CLAIM},admitNodes=true"), "ca.key") == {"storage"}
+
+
+def test_nothing_is_sent_in_the_clear_unless_the_values_say_so():
+    objects = render(f"{REACHABLE_S3},{WATCH},backup.encryptionSecret=keys", "--set")
+    assert not re.search("(?i)allow.plain|unencrypted|http://", str(objects))
+    objects = render(f"{CLAIM},{WATCH},tls=false")
+    assert holders(objects, "STAKEHOLD_ALLOW_PLAIN") == {"found", "backup", "watch"}
+    plain = "backup.s3.endpoint=http://s3,backup.s3.allowPlain=true,backup.s3.unencrypted=true"
+    objects = render(f"{REACHABLE_S3},{plain}", "--set")
+    assert (holders(objects, "--allow-plain"), holders(objects, "--unencrypted")) == ({"backup", "prune"}, {"backup"})
+
+
+def test_the_metrics_port_is_open_only_to_those_who_are_named():
+    assert "metrics" not in str(render("found=true")).lower()
+    peers = [{"podSelector": {"matchLabels": {"app": "prometheus"}}}]
+    values = f'metrics.enabled=true,metrics.from={json.dumps(peers)},exchangeApi.enabled=true,service.type="NodePort"'
+    objects = render(values)
+    services = [found["spec"] for (kind, _), found in objects.items() if kind == "Service"]
+    assert [service.get("clusterIP") for service in services if "metrics" in str(service)] == ["None", "None"]
+    assert objects["Service", "stakehold"]["spec"]["externalTrafficPolicy"] == "Local"
+    for component in ["storage", "edge"]:
+        policy = objects["NetworkPolicy", f"stakehold-{component}"]["spec"]
+        assert policy["podSelector"] == objects["StatefulSet", f"stakehold-{component}"]["spec"]["selector"]
+        declared = pods(objects)[component]["containers"][0]["ports"]
+        ports = {port["name"]: {"port": port["containerPort"], "protocol": port["protocol"]} for port in declared}
+        assert policy["ingress"] == [{"from": peers, "ports": [ports.pop("metrics")]}, {"ports": [*ports.values()]}]
+    assert "NetworkPolicy" not in str(render("metrics.enabled=true,metrics.networkPolicy=false"))
 
 
 @pytest.mark.parametrize(("own", "expected"), [("", "shared"), ("own", "own")])
 def test_the_backup_takes_the_shared_bundle_unless_it_has_its_own(own, expected):
-    s3 = {"url": "s3://backups/exchange", "keysSecret": "keys", "caConfigMap": own}
-    objects = render(f'caConfigMap="shared",backup.enabled=true,backup.s3={json.dumps(s3)}')
+    s3 = {"url": "s3://backups/exchange", "keysSecret": "keys", "caConfigMap": own, "unencrypted": True}
+    objects = render(f'caConfigMap="shared",{BACKUP},backup.s3={json.dumps(s3)}')
     pod = objects["Deployment", "stakehold-backup"]["spec"]["template"]["spec"]
     assert pod["volumes"] == [{"name": "bundle", "configMap": {"name": expected}}]
     assert "SSL_CERT_FILE" in [variable["name"] for variable in pod["containers"][0]["env"]]
 
 
 def test_the_watcher_names_every_node():
-    objects = render("watch.enabled=true,storage.replicas=4,edge.replicas=2")
+    objects = render(f"{WATCH},storage.replicas=4,edge.replicas=2")
     arguments = objects["StatefulSet", "stakehold-watch"]["spec"]["template"]["spec"]["containers"][0]["args"]
     hosts = re.findall(r"https://stakehold-([\w-]+)\.stakehold-(\w+)\.", " ".join(arguments))
     counts = {"storage": 4, "edge": 2}
@@ -125,11 +197,11 @@ def test_the_keda_example_names_the_charts_workloads_and_never_shrinks_storage()
     assert storage["advanced"]["horizontalPodAutoscalerConfig"]["behavior"]["scaleDown"]["selectPolicy"] == "Disabled"
 
 
-def test_the_secret_has_no_permit_and_needs_every_file(program, tmp_path):
+def test_the_secret_has_no_permit_or_ca_key_and_needs_every_file(program, tmp_path):
     cluster = tmp_path / "cluster"
     init(program, cluster)
     keys = yaml.safe_load(run(CHART / "secret.sh", "stakehold", cluster))["data"].keys()
     own = {f"n{node}.node.{kind}" for node in (1, 2, 3) for kind in ("toml", "pem", "key")}
-    assert keys == own | {"ca.pem", "ca.key", "founding.json"}
+    assert keys == own | {"ca.pem", "founding.json"}
     (cluster / "n2/node.key").unlink()
     assert "n2/node.key" in refusal(CHART / "secret.sh", "stakehold", cluster)

@@ -1,6 +1,7 @@
 """Installs the chart on a real control plane, and runs its pods as local processes."""
 
 import json
+import re
 import shutil
 import socket
 import ssl
@@ -19,26 +20,34 @@ from local import DOCKER, HTTP_PORT, QUIC_PORT, Processes, eventually, init, is_
 
 CHART = DOCKER / "helm/stakehold"
 FOUNDERS = [f"bets-storage-{node}" for node in (1, 2, 3)]
+BACKUP = "backup.declined=false,backup.enabled=true"
+SHARED_KEYS = {"/etc/stakehold/keys/encryption.keys", "/etc/stakehold/log/log.key"}
 
 
 class Release:
     """The release `bets`, with the Secrets that docs/operations/kubernetes.md describes."""
 
-    def __init__(self, kubelet, directory):
+    def __init__(self, kubelet, directory, tls):
         self.kubelet, self.namespace = kubelet, kubelet.namespace
         domain = f"{self.namespace.name}.svc.cluster.local"
         names = ["--host", f"bets-storage-{{node}}.bets-storage.{domain}", "--san", f"bets.{domain}"]
-        self.token = init(kubelet.program, directory, *names, "--same-ports", "--tls")["operator_token"]
-        self.ca = directory / "ca.pem"
-        self.service = f"https://bets.{domain}:{HTTP_PORT}"
+        flags = ["--listen", "0.0.0.0", "--same-ports", "--encrypt", *([] if tls else ["--no-tls"])]
+        self.token = init(kubelet.program, directory, *names, *flags)["operator_token"]
+        self.directory, self.ca, self.scheme = directory, directory / "ca.pem", "https" if tls else "http"
+        self.service = f"{self.scheme}://bets.{domain}:{HTTP_PORT}"
         self.namespace.create("secrets", yaml.safe_load(run(CHART / "secret.sh", "bets", directory)))
         self.namespace.create_secret("bets-operator", token=self.token)
+        self.store("bets-keys", "encryption.keys", "log.key")
+
+    def store(self, secret, *files):
+        self.namespace.create_secret(secret, **{name: (self.directory / name).read_text() for name in files})
 
     def helm(self, verb, *words):
         return ["helm", verb, "bets", *words, "--kubeconfig", self.namespace.kubeconfig, "-n", self.namespace.name]
 
     def install(self, *flags):
-        return self.helm("install", CHART, f"--set=ports.http={HTTP_PORT},ports.quic={QUIC_PORT}", *flags)
+        choices = "--set=backup.declined=true,encryption.secret=bets-keys,ledgerLog.secret=bets-keys"
+        return self.helm("install", CHART, f"--set=ports.http={HTTP_PORT},ports.quic={QUIC_PORT}", choices, *flags)
 
     def upgrade(self, values):
         return self.helm("upgrade", CHART, "--reuse-values", f"--set={values}")
@@ -59,7 +68,7 @@ class Release:
         eventually(is_rolled_out)
 
     def url(self, pod):
-        return f"https://{eventually(lambda: self.kubelet.pods.get(pod)).address}:{HTTP_PORT}"
+        return f"{self.scheme}://{eventually(lambda: self.kubelet.pods.get(pod)).address}:{HTTP_PORT}"
 
     def bettor(self):
         self.wait_for("storage", 3)
@@ -106,9 +115,14 @@ def control_plane(tmp_path_factory):
 
 
 @pytest.fixture
-def release(control_plane, program, tmp_path, processes):
+def tls():
+    return True
+
+
+@pytest.fixture
+def release(control_plane, program, tmp_path, processes, tls):
     with Kubelet(Namespace(control_plane), program, tmp_path, processes) as kubelet:
-        yield Release(kubelet, tmp_path / "cluster")
+        yield Release(kubelet, tmp_path / "cluster", tls)
 
 
 @pytest.mark.parametrize(
@@ -117,9 +131,13 @@ def release(control_plane, program, tmp_path, processes):
         ("tls=false", "`stakehold init` recorded https://"),
         ("founders=5,storage.replicas=5", "Check its --host, --nodes"),
         ("ports.quic=9999", "ports.quic is 9999"),
+        ("admitNodes=true", "Create the Secret bets-ca with the key ca.key"),
+        ("ledgerLog.secret=bets-operator", "Create the Secret bets-operator with the key log.key"),
+        ("storage.replicas=4", "bets-storage-4 has to join"),
+        ("edge.replicas=1", "bets-edge-1 has to join"),
     ],
 )
-def test_values_that_contradict_init_are_refused(release, values, message):
+def test_values_that_contradict_init_or_lack_a_secret_are_refused(release, values, message):
     assert message in refusal(*release.install(f"--set={values}"))
 
 
@@ -128,16 +146,23 @@ def test_an_install_founds_a_cluster_and_an_upgrade_restarts_one_pod_at_a_time(r
     assert "is founded on 3 nodes" in release.log("bets-found")
     bettor = release.bettor()
     bettor.bet()
+    for node, pod in enumerate(FOUNDERS, 1):
+        assert release.kubelet.pods[pod].key_files() == SHARED_KEYS | {f"/node/n{node}/node.key"}
 
     # This pod is the first to restart, and has to be rebuilt before the rollout may continue.
     process = release.kubelet.pods[FOUNDERS[2]].process
     release.kubelet.claim(f"node-{FOUNDERS[2]}").rename(release.kubelet.claim("lost"))
-    run(*release.upgrade("settings.limits_account_rate=3000"))
+    run(*release.upgrade("settings.final_after_days=9,metrics.enabled=true,metrics.from[0].ipBlock.cidr=10.0.0.0/8"))
     release.wait_for("storage", 3)
     assert process.returncode == 0
     deletions = [deletion for deletion in release.kubelet.deletions if deletion[0] in FOUNDERS]
     assert deletions == [(pod, []) for pod in reversed(FOUNDERS)]
     assert "no setting" not in release.log("bets-storage")
+    eventually(lambda: re.search(r"final_after_days +9\b", release.ctl("cluster", "settings")))
+    scraped = httpx.get(f"http://{release.kubelet.pods[FOUNDERS[0]].address}:8090/metrics", timeout=60).text
+    assert "stakehold_business_figures 1" in scraped
+    public = httpx.get(f"{release.url(FOUNDERS[0])}/metrics", verify=trusting(release.ca), timeout=60)
+    assert "stakehold_business_figures 0" in public.text
 
     bettor.http.base_url = release.url(FOUNDERS[2])
     bettor.bet()
@@ -155,19 +180,19 @@ def test_wiped_volumes_found_nothing(release):
         for url in map(release.url, FOUNDERS):
             assert eventually(lambda url=url: status(f"{url}/readyz", trusting(release.ca))) == 503
 
-    # A new install runs `found` again.
+    # Without the record of the founding, a new install runs `found` again.
     for claim in claims[:2]:
         shutil.rmtree(claim)
+    release.namespace.http.delete(release.namespace.path("configmaps/bets-founded")).raise_for_status()
     run(*release.install())
     assert "exists already: n3 has its data" in release.log("bets-found")
     check_that_nothing_serves()
     release.uninstall()
 
-    # With all volumes empty, only an install may run it.
     for claim in claims:
         shutil.rmtree(claim)
     before = release.founding_logs()
-    run(*release.install("--no-hooks"))
+    assert "founded before" in run(*release.install())
     run(*release.upgrade("storage.volume.className="))
     run(*release.helm("rollback", "1"))
     check_that_nothing_serves()
@@ -178,6 +203,15 @@ def test_pods_join_with_pool_tokens_and_storage_shrinks_only_after_a_decommissio
     run(*release.install())
     bettor = release.bettor()
     bettor.bet()
+    # A release from an older chart has no record of its founding.
+    release.namespace.http.delete(release.namespace.path("configmaps/bets-founded")).raise_for_status()
+    release.store("bets-ca", "ca.key")
+    assert "in an upgrade that adds no pod" in refusal(*release.upgrade("admitNodes=true,storage.replicas=4"))
+    run(*release.upgrade("admitNodes=true"))
+    assert release.namespace.get("configmaps/bets-founded")
+    release.wait_for("storage", 3)
+    release.kubelet.deletions.clear()
+    bettor.http.base_url = release.url(FOUNDERS[0])
     release.namespace.create_secret("bets-join-edge", token=release.ctl("nodes", "token", "--edge", "--pool", "5"))
     release.namespace.create_secret("bets-join-storage", token=release.ctl("nodes", "token", "--pool", "5"))
     run(*release.upgrade("edge.replicas=1,service.component=edge,storage.autoscaled=true"))
@@ -189,6 +223,8 @@ def test_pods_join_with_pool_tokens_and_storage_shrinks_only_after_a_decommissio
     members = bettor.members()
     assert (members["bets-storage-4"]["role"], members["bets-edge-1"]["role"]) == ("storage", "edge")
     assert not [name for name, _ in release.kubelet.deletions if name in FOUNDERS]
+    own = {"/etc/stakehold/ca/ca.key", "/node/n4/node.key"}
+    assert release.kubelet.pods["bets-storage-4"].key_files() == SHARED_KEYS | own
 
     shrink = [*release.upgrade("storage.autoscaled=false,storage.replicas=3"), "--force-conflicts"]
     assert "decommission bets-storage-4" in refusal(*shrink)
@@ -204,15 +240,19 @@ def test_pods_join_with_pool_tokens_and_storage_shrinks_only_after_a_decommissio
     bettor.check()
 
 
-def test_the_backup_is_written_to_a_claim_and_pruned(release, program):
-    run(*release.install("--set=backup.enabled=true,backup.claim=disk"))
+@pytest.mark.parametrize("tls", [True, False])
+def test_the_backup_is_written_to_a_claim_and_pruned(release, program, tls, monkeypatch):
+    run(*release.install(f"--set={BACKUP},backup.claim=disk,tls={json.dumps(tls)}"))
     release.bettor().bet()
+    monkeypatch.setenv("STAKEHOLD_ENCRYPTION_KEY_FILE", str(release.directory / "encryption.keys"))
     store = release.kubelet.claim("disk") / "store"
     eventually(lambda: is_restorable(program, store))
     release.prune()
     eventually(lambda: release.namespace.get("jobs/prune-now")["status"].get("succeeded"))
     assert "objects were deleted" in release.log("prune-now")
     run(program, "backup", "verify", store)
+    monkeypatch.delenv("STAKEHOLD_ENCRYPTION_KEY_FILE")
+    assert "key" in refusal(program, "backup", "verify", store)
 
 
 def test_a_backup_pod_reaches_s3_over_https_with_its_keys_and_bundle(release, tmp_path):
@@ -227,7 +267,7 @@ def test_a_backup_pod_reaches_s3_over_https_with_its_keys_and_bundle(release, tm
     with serving_https(Bucket, release.namespace, tmp_path) as url:
         s3 = {"url": "s3://backups/bets", "region": "north", "keysSecret": "keys", "caConfigMap": "bundle"}
         s3["endpoint"] = url
-        run(*release.install("--set=found=false,backup.enabled=true", f"--set-json=backup.s3={json.dumps(s3)}"))
+        run(*release.install(f"--set=found=false,{BACKUP}", f"--set-json=backup.s3={json.dumps(s3)}"))
         release.prune()
         path, authorization = eventually(lambda: requests)[0]
     assert path.startswith("/backups") and "Credential=test-id/" in authorization and "/north/" in authorization
@@ -252,7 +292,9 @@ def test_founders_and_a_pod_that_joins_take_deposits_through_a_provider_over_htt
     secrets = f"api_key = test-key\nwebhook_secret = whsec_{'A' * 32}\n"
     release.namespace.create_secret("providers", **{"generic.secrets": secrets})
     with serving_https(Provider, release.namespace, tmp_path) as url:
-        run(*release.install(f"--set=payments.secret=providers,caConfigMap=bundle,settings.payments_generic_url={url}"))
+        release.store("bets-ca", "ca.key")
+        values = f"admitNodes=true,payments.secret=providers,caConfigMap=bundle,settings.payments_generic_url={url}"
+        run(*release.install(f"--set={values}"))
         bettor = release.bettor()
         release.namespace.create_secret("bets-join-edge", token=release.ctl("nodes", "token", "--edge"))
         run(*release.upgrade("edge.replicas=1"))
@@ -297,9 +339,13 @@ def test_the_betfair_ports_serve_a_certificate_from_an_extra_volume(release, tmp
 def test_the_watcher_opens_a_case_by_its_settings_and_keeps_its_state(release):
     rules = {"metadata": {"name": "rules"}, "data": {"watch.toml": "velocity_deposits = 2\n"}}
     release.namespace.create("configmaps", rules)
-    # The edge has no token, so one of the watcher's targets never answers.
-    run(*release.install("--set=watch.enabled=true,watch.settingsConfigMap=rules,edge.replicas=1"))
+    release.store("bets-ca", "ca.key")
+    run(*release.install("--set=admitNodes=true"))
     bettor = release.bettor()
+    key = re.search(r"sh_\S+", release.ctl("service-keys", "create", "watcher", "--role", "risk"))[0]
+    release.namespace.create_secret("risk", token=key)
+    # The edge has no token, so one of the watcher's targets never answers.
+    run(*release.upgrade("watch.enabled=true,watch.tokenSecret=risk,watch.settingsConfigMap=rules,edge.replicas=1"))
     bettor.call("POST", "/v1/accounts/1/deposit", amount=100, reference="second")
     eventually(lambda: "velocity" in str(bettor.call("GET", "/v1/cases")).lower())
     run(*release.upgrade("watch.enabled=false"))

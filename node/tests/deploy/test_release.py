@@ -48,7 +48,8 @@ def test_a_release_is_complete_and_signed(release, tmp_path):
     run("docker", "image", "rm", f"{IMAGE}:{VERSION}")
     run("docker", "load", "--input", dist / f"{name}-image.tar.gz")
     assert run("docker", "run", "--rm", "--network=none", f"{IMAGE}:{VERSION}") == run(dist / name)
-    assert f'image: "stakehold:{VERSION}"' in run("helm", "template", dist / f"stakehold-{VERSION}.tgz")
+    declined = "--set=backup.declined=true,encryption.declined=true,ledgerLog.declined=true"
+    assert f'image: "stakehold:{VERSION}"' in run("helm", "template", dist / f"stakehold-{VERSION}.tgz", declined)
 
     text = (dist / f"{name}.cdx.json").read_text()
     assert JsonStrictValidator(SchemaVersion.V1_5).validate_str(text) is None

@@ -112,6 +112,8 @@ def test_the_backup_units_write_and_prune_a_backup(founder, program):
     eventually(lambda: status(f"{url}/readyz") == 200)
     Bettor(url, token).bet()
     variables = f"BACKUP_URL=/var/lib/stakehold-backup\nSTAKEHOLD_URL={url}\nSTAKEHOLD_TOKEN={token}\n"
+    # `backup prune` would refuse this flag.
+    variables += "BACKUP_RUN_FLAGS=--unencrypted\n"
     (machine.root / "etc/stakehold/backup.env").write_text(variables)
     shipper, store = machine.start("stakehold-backup.service"), machine.root / "var/lib/stakehold-backup"
     eventually(lambda: is_restorable(program, store))

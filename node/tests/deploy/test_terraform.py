@@ -8,6 +8,7 @@ import shutil
 import threading
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 
+import httpx
 import pytest
 import yaml
 
@@ -95,6 +96,7 @@ def test_a_cluster_starts_from_the_output(program, download, tmp_path, processes
         "extra": {"role": "storage", "host": f"{subnet}.2", "listen": f"{subnet}.2"},
         "paris": {"role": "edge", "host": f"{subnet}.3", "listen": f"{subnet}.3", "zone": "eu/paris"},
     }
+    joiners["extra"]["metrics"] = f"{subnet}.2:18091"
     variables = {"http_port": HTTP_PORT, "quic_port": QUIC_PORT, "settings": {"log.format": "json"}}
     user_data = cloud_init(tmp_path / "root", nodes=founders | joiners, **download, **variables)
 
@@ -122,10 +124,19 @@ def test_a_cluster_starts_from_the_output(program, download, tmp_path, processes
     members = bettor.members()
     assert (members["extra"]["role"], members["paris"]["role"]) == ("storage", "edge")
     assert members["paris"]["zone"] == "eu/paris"
+    assert "stakehold_business_figures 1" in httpx.get(f"http://{subnet}.2:18091/metrics", timeout=60).text
     bettor.check()
 
     state = json.loads((tmp_path / "root/terraform.tfstate").read_text())
     assert not state["resources"] and state["outputs"]["cloud_init"]["value"] == user_data
+
+
+@pytest.mark.parametrize(("settings", "expected"), [({}, "true"), ({"tls.http": "false"}, "false")])
+def test_a_node_that_joins_serves_tls_unless_it_is_declined(tmp_path, settings, expected):
+    user_data = cloud_init(tmp_path / "root", nodes={"n4": {"role": "edge", "host": "n4"}}, settings=settings)
+    machine = Machine(tmp_path / "n4", user_data["n4"], tmp_path)
+    _, environment = command_of(machine.root / "etc/systemd/system/stakehold.service", machine.root)
+    assert environment["STAKEHOLD_TLS_HTTP"] == expected
 
 
 def machine_with(files, role, download, directory):
@@ -182,6 +193,8 @@ def test_a_machine_does_not_start_with_a_wrong_program_or_without_its_secret(dow
         ({"nodes": {"n4": {"role": "storage"}}}, "needs a host"),
         ({"nodes": {"n4": {"role": "gateway", "host": "h"}}}, "founder, storage or edge"),
         ({"nodes": {"n4": {"role": "edge", "host": "h --edge"}}}, "no spaces or quotes"),
+        ({"nodes": {"n1": {"role": "founder", "metrics": "0.0.0.0:8091"}}}, "one private address"),
+        ({"nodes": {"n1": {"role": "founder", "metrics": "[::]:8091"}}}, "one private address"),
         ({"settings": {"log.level": "info'"}}, "no single quote"),
     ],
 )

@@ -4,6 +4,7 @@
 {{- $command := last . }}
 {{- $backup := $.Values.backup }}
 {{- $bundle := $backup.s3.caConfigMap | default $.Values.caConfigMap }}
+{{- $keys := $backup.encryptionSecret | default $.Values.encryption.secret }}
 {{- include "stakehold.pod" $ }}
 {{- with $backup.serviceAccountName }}
 serviceAccountName: {{ quote . }}
@@ -19,15 +20,20 @@ containers:
       {{- if $backup.s3.cloudIdentity }}
       - --cloud-identity
       {{- end }}
+      {{- if $backup.s3.allowPlain }}
+      - --allow-plain
+      {{- end }}
       {{- if eq $command "prune" }}
       - --keep={{ $backup.prune.keep }}
+      {{- else if $backup.s3.unencrypted }}
+      - --unencrypted
       {{- end }}
     {{- with $backup.s3.keysSecret }}
     envFrom:
       - secretRef: {name: {{ quote . }}}
     {{- end }}
     env:
-      {{- include "stakehold.keysEnv" $ | nindent 6 }}
+      {{- include "stakehold.keysEnv" $keys | nindent 6 }}
       {{- if eq $command "run" }}
       - {name: STAKEHOLD_URL, value: {{ include "stakehold.founderUrls" $ | quote }}}
       {{- include "stakehold.operatorEnv" $ | nindent 6 }}
@@ -42,7 +48,7 @@ containers:
       - {name: SSL_CERT_FILE, value: /etc/stakehold/bundle/ca-certificates.crt}
       {{- end }}
     volumeMounts:
-      {{- include "stakehold.keysMount" $ | nindent 6 }}
+      {{- include "stakehold.keysMount" $keys | nindent 6 }}
       {{- if $backup.claim }}
       - {name: backup, mountPath: /backup}
       {{- end }}
@@ -50,7 +56,7 @@ containers:
       - {name: bundle, mountPath: /etc/stakehold/bundle, readOnly: true}
       {{- end }}
 volumes:
-  {{- include "stakehold.keysVolume" $ | nindent 2 }}
+  {{- include "stakehold.keysVolume" $keys | nindent 2 }}
   {{- with $backup.claim }}
   - name: backup
     persistentVolumeClaim: {claimName: {{ quote . }}}

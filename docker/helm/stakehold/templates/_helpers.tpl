@@ -40,6 +40,19 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 {{ include "stakehold.urls" (list . .Values.founders "storage") }}
 {{- end }}
 
+{{/* The id of the cluster in the founders' Secret. `lookup` finds nothing under `helm template`. */}}
+{{- define "stakehold.clusterId" -}}
+{{- with lookup "v1" "Secret" .Release.Namespace (printf "%s-founders" .Release.Name) }}
+{{- (dig "data" "founding.json" "" . | b64dec | fromJson).cluster }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if found.yaml has recorded this cluster's founding. */}}
+{{- define "stakehold.wasFounded" -}}
+{{- $record := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-founded" .Release.Name) }}
+{{- if and $record (eq (dig "data" "cluster" "" $record) (include "stakehold.clusterId" .)) }}true{{ end }}
+{{- end }}
+
 {{/* An item of `volumeClaimTemplates`. Takes (list NAME VOLUME). */}}
 {{- define "stakehold.claim" -}}
 - apiVersion: v1
@@ -83,31 +96,39 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{/* The environment of a command that acts as the operator. */}}
-{{- define "stakehold.operatorEnv" -}}
+{{/* The environment of a command that calls the nodes. Takes (list $ SECRET), the Secret with its token. */}}
+{{- define "stakehold.clientEnv" -}}
+{{- $ := first . -}}
 - name: STAKEHOLD_TOKEN
   valueFrom:
-    secretKeyRef: {name: {{ .Release.Name }}-operator, key: token}
+    secretKeyRef: {name: {{ quote (last .) }}, key: token}
 - name: STAKEHOLD_CA
   valueFrom:
-    secretKeyRef: {name: {{ .Release.Name }}-founders, key: ca.pem}
+    secretKeyRef: {name: {{ $.Release.Name }}-founders, key: ca.pem}
+{{- if not $.Values.tls }}
+- {name: STAKEHOLD_ALLOW_PLAIN, value: "true"}
+{{- end }}
 {{- end }}
 
-{{/* The keys for encryption at rest. Each is an item of a list, or nothing. */}}
+{{- define "stakehold.operatorEnv" -}}
+{{ include "stakehold.clientEnv" (list . (printf "%s-operator" .Release.Name)) }}
+{{- end }}
+
+{{/* The keys for encryption at rest. Each takes their Secret's name, and is an item of a list, or nothing. */}}
 {{- define "stakehold.keysEnv" -}}
-{{- if .Values.encryption.secret -}}
+{{- if . -}}
 - {name: STAKEHOLD_ENCRYPTION_KEY_FILE, value: /etc/stakehold/keys/encryption.keys}
 {{- end }}
 {{- end }}
 
 {{- define "stakehold.keysMount" -}}
-{{- if .Values.encryption.secret -}}
+{{- if . -}}
 - {name: keys, mountPath: /etc/stakehold/keys, readOnly: true}
 {{- end }}
 {{- end }}
 
 {{- define "stakehold.keysVolume" -}}
-{{- with .Values.encryption.secret -}}
+{{- with . -}}
 - name: keys
   secret:
     secretName: {{ quote . }}

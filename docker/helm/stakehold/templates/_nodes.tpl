@@ -66,7 +66,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- define "stakehold.nodeMounts" -}}
 {{- $ := first . -}}
 - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
-{{ include "stakehold.keysMount" $ }}
+{{ include "stakehold.keysMount" $.Values.encryption.secret }}
 {{- if ($.Values.payments).secret }}
 - {name: payments, mountPath: /etc/stakehold/payments, readOnly: true}
 {{- end }}
@@ -86,7 +86,7 @@ tolerations: {{- toYaml . | nindent 2 }}
     defaultMode: 0440
     # Only a running cluster can issue the token, and members no longer need it.
     optional: true
-{{ include "stakehold.keysVolume" $ }}
+{{ include "stakehold.keysVolume" $.Values.encryption.secret }}
 {{- with ($.Values.payments).secret }}
 - name: payments
   secret: {secretName: {{ quote . }}, defaultMode: 0440}
@@ -109,6 +109,9 @@ resources: {{- toYaml (get $.Values (last .)).resources | nindent 2 }}
 ports:
   - {name: http, containerPort: {{ $.Values.ports.http }}, protocol: TCP}
   - {name: quic, containerPort: {{ $.Values.ports.quic }}, protocol: UDP}
+  {{- if ($.Values.metrics).enabled }}
+  - {name: metrics, containerPort: {{ $.Values.metrics.port }}, protocol: TCP}
+  {{- end }}
   {{- if ($.Values.exchangeApi).enabled }}
   - {name: exchange-api, containerPort: {{ $.Values.exchangeApi.port }}, protocol: TCP}
   - {name: exchange-stream, containerPort: {{ $.Values.exchangeApi.streamPort }}, protocol: TCP}
@@ -140,7 +143,10 @@ env:
   - {name: STAKEHOLD_TLS_HTTP, value: "{{ $.Values.tls }}"}
   - {name: STAKEHOLD_DRAIN_DELAY_MS, value: "{{ int $.Values.drainDelayMs }}"}
   - {name: STAKEHOLD_DRAIN_MS, value: "{{ int $.Values.drainMs }}"}
-  {{- include "stakehold.keysEnv" $ | nindent 2 }}
+  {{- include "stakehold.keysEnv" $.Values.encryption.secret | nindent 2 }}
+  {{- if ($.Values.metrics).enabled }}
+  - {name: STAKEHOLD_LISTEN_METRICS, value: "{{ $.Values.listen }}:{{ $.Values.metrics.port }}"}
+  {{- end }}
   {{- if ($.Values.exchangeApi).enabled }}
   - {name: STAKEHOLD_LISTEN_EXCHANGE_API, value: "{{ $.Values.listen }}:{{ $.Values.exchangeApi.port }}"}
   - {name: STAKEHOLD_LISTEN_EXCHANGE_STREAM, value: "{{ $.Values.listen }}:{{ $.Values.exchangeApi.streamPort }}"}

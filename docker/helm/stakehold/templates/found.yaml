@@ -1,8 +1,25 @@
 {{- /*
-If all volumes are empty, `found` starts an empty exchange, so it must not run on an upgrade. It is a hook because a
-rollback to the first revision would create an ordinary Job again.
+If all volumes are empty, `found` starts an empty exchange, so it must run only once. It is a hook because a rollback
+to the first revision would create an ordinary Job again. The ConfigMap is a hook so that it follows the Job's success,
+and outlasts the release.
 */}}
-{{- if .Values.found }}
+{{- $wasFounded := include "stakehold.wasFounded" . }}
+{{- $id := include "stakehold.clusterId" . }}
+{{- $storage := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-storage" .Release.Name) }}
+{{- if and $id (not $wasFounded) (or (and .Release.IsInstall .Values.found) (dig "status" "readyReplicas" 0 $storage)) }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-founded
+  labels: {{- include "stakehold.labels" (list . "found") | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-weight: "1"
+data:
+  cluster: {{ quote $id }}
+{{- end }}
+{{- if and .Values.found (not $wasFounded) }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:

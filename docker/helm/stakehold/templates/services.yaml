@@ -8,6 +8,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if ne .Values.service.type "ClusterIP" }}
+  # Preserves the client's address, by which failed logins are limited.
+  externalTrafficPolicy: Local
+  {{- end }}
   selector: {{- include "stakehold.selector" (list . .Values.service.component) | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.ports.http }}, targetPort: http, protocol: TCP}
@@ -26,10 +30,13 @@ spec:
   ports:
     - {name: http, port: {{ $.Values.ports.http }}, targetPort: http, protocol: TCP}
     - {name: quic, port: {{ $.Values.ports.quic }}, targetPort: quic, protocol: UDP}
+    {{- if ($.Values.metrics).enabled }}
+    - {name: metrics, port: {{ $.Values.metrics.port }}, targetPort: metrics, protocol: TCP}
+    {{- end }}
 {{- end }}
 {{- if (.Values.exchangeApi).enabled }}
 ---
-# Apart from the clients' Service, so that it can be public without /metrics.
+# Apart from the clients' Service, so that it can be public on its own.
 apiVersion: v1
 kind: Service
 metadata:

@@ -3,6 +3,9 @@ Founders and later storage nodes are one StatefulSet, because two would roll at 
 
 Pod K keeps its files in /node/nK. For a founder, that directory is mounted from the Secret. For any other pod it lies
 on the volume, where the join writes them. The Secret's keys are mounted by name, so no pod can get a founding permit.
+
+The pods share one template, and only a mount's source can depend on the pod. So /node/nK shows the directory nK-in-P of
+the volume to pod P. The Secret fills it only where K is P, and the kubelet creates the others empty.
 */}}
 {{- $this := list . "storage" }}
 {{- $founders := untilStep 1 (int (add1 .Values.founders)) 1 }}
@@ -36,7 +39,7 @@ spec:
           volumeMounts:
             - {name: node, mountPath: /node}
             {{- range $founders }}
-            - {name: n{{ . }}, mountPath: /node/n{{ . }}, readOnly: true}
+            - {name: founders, mountPath: /node/n{{ . }}, subPathExpr: "n{{ . }}-in-$(POD_INDEX)", readOnly: true}
             {{- end }}
             {{- if .Values.admitNodes }}
             - {name: ca, mountPath: /etc/stakehold/ca, readOnly: true}
@@ -46,22 +49,23 @@ spec:
             {{- end }}
             {{- include "stakehold.nodeMounts" $this | nindent 12 }}
       volumes:
-        {{- range $founders }}
-        - name: n{{ . }}
+        - name: founders
           secret:
-            secretName: {{ $.Release.Name }}-founders
+            secretName: {{ .Release.Name }}-founders
             defaultMode: 0440
             items:
-              - {key: ca.pem, path: ca.pem}
-              - {key: founding.json, path: founding.json}
-              - {key: n{{ . }}.node.toml, path: node.toml}
-              - {key: n{{ . }}.node.pem, path: node.pem}
-              - {key: n{{ . }}.node.key, path: node.key}
-        {{- end }}
+              {{- range $founders }}
+              {{- $directory := printf "n%d-in-%d" . . }}
+              - {key: ca.pem, path: {{ $directory }}/ca.pem}
+              - {key: founding.json, path: {{ $directory }}/founding.json}
+              - {key: n{{ . }}.node.toml, path: {{ $directory }}/node.toml}
+              - {key: n{{ . }}.node.pem, path: {{ $directory }}/node.pem}
+              - {key: n{{ . }}.node.key, path: {{ $directory }}/node.key}
+              {{- end }}
         {{- if .Values.admitNodes }}
         - name: ca
           secret:
-            secretName: {{ .Release.Name }}-founders
+            secretName: {{ .Release.Name }}-ca
             defaultMode: 0440
             items:
               - {key: ca.key, path: ca.key}

@@ -34,7 +34,7 @@ spec:
             {{- if $settings }}
             - --settings=/etc/stakehold/watch/watch.toml
             {{- end }}
-          env: {{- include "stakehold.operatorEnv" . | nindent 12 }}
+          env: {{- include "stakehold.clientEnv" (list . .Values.watch.tokenSecret) | nindent 12 }}
           volumeMounts:
             - {name: state, mountPath: /state}
       {{- with $settings }}
