@@ -26,6 +26,7 @@ const lazy = (load, name) => async (root, signal, params) => {
   if (!signal.aborted) module[name](root, signal, params);
 };
 
+const settingsScreen = lazy(() => import("./operator/settings.js"), "settingsScreen");
 const manageMarketScreen = lazy(() => import("./operator/market.js"), "manageMarketScreen");
 const accountsScreen = lazy(() => import("./operator/accounts.js"), "accountsScreen");
 const accountDetailScreen = lazy(() => import("./operator/accounts.js"), "accountDetailScreen");
@@ -56,6 +57,7 @@ export const ROUTES = [
   { path: "/operator/nodes", screen: nodesScreen, right: "oversee", tab: "Nodes", isCluster: true },
   { path: "/operator/members", screen: membersScreen, right: "oversee", tab: "Members", isCluster: true },
   { path: "/operator/forecast", screen: forecastScreen, right: "oversee", tab: "Forecast", isCluster: true },
+  { path: "/operator/settings", screen: settingsScreen, right: "oversee", tab: "Settings", isCluster: true },
   { path: "/operator/inbox", screen: inboxScreen, right: "oversee", tab: "Inbox" },
   { path: "/operator/money", screen: moneyScreen, right: "audit", tab: "Money" },
   { path: "/operator/markets", screen: manageMarketsScreen, right: "oversee", tab: "Markets" },

@@ -100,6 +100,8 @@ interface Market extends MarketSummary {
   settlement: number;
   rules?: string;
   reconciliation?: "PENDING" | "RUNNING" | "DONE";
+  /** Only in the answer to a result or a removal. */
+  related_suspended?: number[];
   result: { void: boolean; fractions: { runner: number; numerator: number; denominator: number }[] } | null;
 }
 

@@ -40,6 +40,12 @@ def cluster(nodes):
     return nodes
 
 
+@pytest.fixture
+def unwatched(cluster):
+    """Lets the cluster's staff act without a second person."""
+    cluster.set_policy(four_eyes_for_staff=False)
+
+
 @pytest.fixture(scope="module")
 def dev(tmp_path_factory):
     with run_dev(tmp_path_factory.mktemp("dev")) as running:

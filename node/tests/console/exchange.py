@@ -100,6 +100,10 @@ class Exchange:
         session.post("/staff/me/factors/confirm", code=pyotp.TOTP(secret).now())
         return session
 
+    def set_policy(self, **fields):
+        # Writing `rest_s` back would make it bind instant withdrawals too.
+        self.call("PUT", "/policy", json=self.get("/policy") | {"rest_s": None} | fields)
+
     def accepts(self, token):
         """Whether the first node, which serves the pages, knows the token."""
         status = self.http.get(f"{self.urls[1]}/v1/me", headers={"Authorization": f"Bearer {token}"}).status_code

@@ -1,4 +1,4 @@
-"""The overview shows the backup's age, and resumes a restored exchange."""
+"""The overview shows the backup's age, and resumes a restored exchange. The inbox has what that has lost."""
 
 import json
 import subprocess
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from playwright.sync_api import expect
 
 from exchange import Exchange, free_ports, program, wait_for
-from screens import button, tile
+from screens import act, button, rows, submit, tile
 
 
 @contextmanager
@@ -49,3 +49,27 @@ def test_a_backup_ages_and_its_restore_is_resumed(tmp_path, visit, inspect):
         button(dialog, "Resume").click()
         expect(page.get_by_text("The cluster is healthy")).to_be_visible()
         assert "hold" not in exchange.get("/cluster")
+
+
+def test_a_lost_withdrawal_is_booked_again_or_dismissed(tmp_path, visit, inspect):
+    with one_node(tmp_path / "old", "init", "--cells", 2) as (exchange, _):
+        account = exchange.new_account()
+        line = ["backup", "run", tmp_path / "backup", "--once", "--target", exchange.urls[1]]
+        assert program(*line, token=exchange.token).wait() == 0
+        time.sleep(1)
+        at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        for amount in 1_100, 2_200:
+            exchange.post(f"/accounts/{account.id}/withdraw", amount=amount, reference=f"out-{amount}")
+        assert program(*line, token=exchange.token).wait() == 0
+
+    with one_node(tmp_path / "new", "restore", tmp_path / "backup", "--at", at) as (exchange, _):
+        page = visit(exchange, "/operator/inbox")
+        lost = rows(page, "Lost withdrawals")
+        expect(lost).to_contain_text(["11.00", "22.00"])
+        inspect(page, "lost-withdrawals")
+        button(lost.first, "Book again").click()
+        submit(page, "Book again")
+        expect(lost).to_have_count(1)
+        act(page, "Dismiss", "Dismiss")
+        expect(lost).to_have_count(0)
+        assert exchange.get(f"/accounts/{account.id}")["available"] == 98_900

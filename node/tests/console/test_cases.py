@@ -1,5 +1,6 @@
 """The queue of cases, and their review."""
 
+import pytest
 from playwright.sync_api import expect
 
 from screens import act, button, fact, go, rows, submit
@@ -7,6 +8,7 @@ from screens import act, button, fact, go, rows, submit
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
+@pytest.mark.usefixtures("unwatched")
 def test_a_case_holds_a_withdrawal_until_it_is_dismissed(cluster, visit):
     account, giver = cluster.new_account(), cluster.new_account()
     figures = [{"name": "Net gain", "value": "400.00", "threshold": "200.00"}, {"name": MARKUP, "value": MARKUP}]

@@ -43,3 +43,17 @@ def test_a_position_is_cashed_out_in_two_parts(cluster, visit, inspect):
     expect(page.locator(".cash-out")).to_have_count(0)
     position = cluster.get(f"/markets/{market}/position", account=bettor.id)
     assert [runner["market_if_win"] for runner in position["runners"]] == [200, 200]
+
+
+def test_a_quote_far_from_the_last_traded_price_has_a_warning(cluster, visit):
+    market, bettor, other = cluster.new_market(), cluster.new_account(), cluster.new_account()
+    cluster.bet(other, market, "LAY", 300, 1000)
+    cluster.bet(bettor, market, "BACK", 300, 1000)
+    cluster.bet(other, market, "BACK", 600, 5000)
+    page = visit(cluster, f"/markets/{market}", bettor)
+    button(page, "Cash out −5.00").click()
+    form, warning = page.get_by_role("dialog"), "much worse than the last traded"
+    expect(form).to_contain_text(warning)
+    cluster.bet(other, market, "BACK", 320, 5000)
+    expect(form.locator(".hedge")).to_contain_text("at 3.20")
+    expect(form).not_to_contain_text(warning)

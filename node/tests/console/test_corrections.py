@@ -15,7 +15,7 @@ from screens import act, button, go, rows, submit
 @pytest.fixture(scope="module")
 def staff(dev):
     people = [dev.new_staff(user, "admin", "risk") for user in ("analyst", "checker")]
-    dev.call("PUT", "/policy", json=dev.get("/policy") | {"four_eyes": True})
+    dev.set_policy(four_eyes=True)
     return people
 
 

@@ -16,11 +16,14 @@ def test_a_second_person_approves_and_the_act_names_both(cluster, admins, visit,
     account = cluster.new_account()
     first = visit(cluster, "/operator/staff", admins[0])
     button(first, "Change policy").click()
-    first.get_by_role("checkbox").check()
-    submit(first, "Save", {"Payment threshold": "2,000", "Winnings rest": "120"})
-    expect(first.get_by_text("Required", exact=True)).to_be_visible()
-    button(first, "Change policy").click()
-    expect(first.get_by_label("Winnings rest")).to_have_value("120")
+    expect(fact(first, "Second person")).to_have_text("Required of staff and keys")
+    inspect(first, "policy")
+    submit(first, "Save", {"Second person": "Required of everyone", "Payment threshold": "2,000", "Winnings rest": "90"})
+    button(first, "Done").click()
+    # Until now, the operator's token is a second person too.
+    act(visit(cluster, "/operator/approvals"), "Approve", "Approve")
+    expect(fact(first, "Second person")).to_have_text("Required of everyone")
+    expect(fact(first, "Winnings rest")).to_have_text("90 s")
     go(first, f"/operator/accounts/{account.id}")
     act(first, "Deposit", "Deposit", {"Amount": "7,000"})
     button(first, "Done").click()
@@ -28,6 +31,10 @@ def test_a_second_person_approves_and_the_act_names_both(cluster, admins, visit,
     first.get_by_role("dialog", name="Waiting for approval").get_by_role("link").click()
     expect(first.get_by_role("group", name="Approval")).to_contain_text("Deposit 5,000.00")
     expect(first.locator("main button")).to_have_text(["Retract"])
+
+    operator = visit(cluster, "/operator/approvals")
+    expect(rows(operator, "Pending")).to_have_count(2)
+    expect(operator.locator("main button")).to_have_count(0)
 
     second = visit(cluster, "/operator/approvals", admins[1])
     button(rows(second, "Pending").filter(has_text="7,000.00"), "Reject").click()
@@ -46,8 +53,6 @@ def test_a_second_person_approves_and_the_act_names_both(cluster, admins, visit,
 
 
 def test_dismissing_a_case_that_holds_waits_for_a_second_person(cluster, admins, visit):
-    if not (policy := cluster.get("/policy"))["four_eyes"]:
-        cluster.call("PUT", "/policy", json=policy | {"four_eyes": True})
     case = cluster.new_case(cluster.new_account())
     page = visit(cluster, f"/operator/cases/{case}", admins[0])
     act(page, "Dismiss", "Dismiss", {"Reason": "A fair price"})

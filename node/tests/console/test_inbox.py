@@ -49,4 +49,4 @@ def test_staff_go_from_the_inbox_to_a_cases_bets_its_customer_and_its_market(clu
 
     tabs(page).filter(has_text="Cluster").click()
     page.set_viewport_size({"width": 1440, "height": 900})
-    expect(tabs(page)).to_have_text(["Overview", "Nodes", "Members", "Forecast", "Business", "API"])
+    expect(tabs(page)).to_have_text(["Overview", "Nodes", "Members", "Forecast", "Settings", "Business", "API"])

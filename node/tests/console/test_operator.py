@@ -172,6 +172,18 @@ def test_the_matrix_names_troubles_among_many_cells(cluster, visit):
     expect(rows(page, "Files by key")).to_have_text(["n1Not encrypted Old7", "n10123456789abcdef 7"])
 
 
+def test_the_settings_name_a_node_that_disagrees(cluster, visit, inspect):
+    page = visit(cluster, "/operator/settings")
+    expect(rows(page, "Settings").filter(has_text="identity.required_for")).to_contain_text("bets,deposits")
+    cluster.kill(3)
+    cluster.flags = ["--registration-min-age", 21]
+    cluster.start_all()
+    cluster.flags = []
+    expect(rows(page, "Settings").first.locator("td")).to_have_text(["registration.min_age", "18", "n3 21"])
+    inspect(page, "settings-disputed")
+    cluster.kill(3)
+
+
 @pytest.mark.slow
 def test_health_is_claimed_only_while_it_is_known(cluster, visit):
     health = visit(cluster, "/operator/overview").locator(".health")

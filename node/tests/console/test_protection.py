@@ -2,6 +2,7 @@
 
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from screens import act, best_price, button, fact, fill_slip, go, own_bets, rows, submit
@@ -64,6 +65,7 @@ def test_a_customer_who_self_excludes_cannot_bet_or_return_early(cluster, visit)
     expect(page.get_by_role("alert")).to_contain_text("before its term is over")
 
 
+@pytest.mark.usefixtures("unwatched")
 def test_support_only_tightens_and_deposits_are_refused(cluster, visit):
     screen = f"/operator/accounts/{cluster.new_account().id}"
     page, operator = visit(cluster, screen, cluster.new_staff("care", "support")), visit(cluster, screen)

@@ -200,13 +200,15 @@ def test_no_answer_reveals_an_address_and_nothing_is_stored_before_it_is_confirm
     assert site.get("/accounts")["accounts"] == before
 
 
-def test_an_excluded_person_cannot_return_and_a_namesake_needs_staff(site):
+def test_an_excluded_person_cannot_return_and_a_namesake_needs_staff(site, visit):
     first = site.confirm("eve@example.org", 3, name="Eve O'Neil").json()["account"]
     second = site.confirm("eve2@example.org", 3, name="Eve O'Neil").json()["account"]
     assert site.get(f"/accounts/{second}/identity")["namesakes"] == [first]
     assert "check_url" not in site.log_in("eve2@example.org").post("/accounts/me/identity/check")
     site.post(f"/accounts/{first}/exclusion", months=6)
     assert site.confirm("eve3@example.org", 3, name="ONEIL, Ms Ève Mary").status_code == 400
+    (case,) = wait_for(lambda: site.get("/cases", account=second)["cases"])
+    expect(visit(site, f"/operator/cases/{case['case']}").locator(".heading")).to_contain_text("excluded or timed out")
     assert "VERIFIED" in ctl(site, "accounts", "identity", second, "--set", "verified").upper()
 
 
@@ -262,6 +264,22 @@ def test_recovery_works_once_keeps_the_second_factor_and_outlasts_a_mail_server_
     assert [attempt.status_code for attempt in attempts] == [200, 401]
     step = site.anonymously("/login", user=address, password=NEW_PASSWORD).json()
     assert (step.get("token"), step["factors"][0]) == (None, "TOTP")
+
+
+def test_a_recovery_suspends_an_api_key_until_its_owner_confirms_it(site, visit, inspect):
+    address = "keys@example.org"
+    assert site.confirm(address, 2).status_code == 201
+    key = site.log_in(address).post("/accounts/me/keys", name="bot", scopes=["read"])["token"]
+    assert site.anonymously("/login/recovery", 2, email=address).status_code == 202
+    code = site.mailbox.link(address, "new password").rpartition("/")[2]
+    assert site.anonymously("/login/reset", code=code, password=NEW_PASSWORD).status_code == 200
+    page = visit(site, "/security", Account(0, site.post("/login", user=address, password=NEW_PASSWORD)["token"]))
+    expect(rows(page, "Keys")).to_contain_text(["Suspended"])
+    assert not site.accepts(key)
+    inspect(page, "suspended-key")
+    act(page, "Confirm bot", "Confirm")
+    expect(rows(page, "Keys")).to_contain_text(["Never"])
+    wait_for(lambda: site.accepts(key))
 
 
 def test_public_markets_have_etags_and_a_limit_per_address(site):

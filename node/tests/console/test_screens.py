@@ -20,6 +20,7 @@ SCREENS = {
     "nodes": "/operator/nodes",
     "members": "/operator/members",
     "forecast": "/operator/forecast",
+    "settings": "/operator/settings",
     "money": "/operator/money",
     "operator-markets": "/operator/markets",
     "operator-market": "/operator/markets/{market}",

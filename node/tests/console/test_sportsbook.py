@@ -13,9 +13,9 @@ LIMITS = {"singles_limit": 1_000_000, "multiples_limit": 1_000_000}
 
 
 @pytest.fixture
-def house(cluster):
+def house(cluster, unwatched):
     """The cluster with a bankroll, and without the offers of earlier tests."""
-    cluster.call("PUT", "/sportsbook", json={"bankroll": 10_000_000, "min_stake": 100, "max_return": 10_000_000})
+    cluster.call("PUT", "/sportsbook", json={"total_bankroll": 10_000_000, "min_stake": 100, "max_return": 10_000_000})
     for odds in cluster.get("/sportsbook/odds")["markets"]:
         cluster.call("DELETE", f"/markets/{odds['market']}/offer")
     return cluster
@@ -123,7 +123,7 @@ def test_staff_set_the_terms_offer_a_race_and_see_the_risk_of_an_each_way_ticket
     account, (win, _) = house.new_account(), race(house)
     staff = visit(house, "/operator/sportsbook", house.new_staff("bookmaker", "trader", "risk"))
     act(staff, "Change terms", "Save", {"Bankroll": "5,000"})
-    expect(fact(staff, "Bankroll of each cell")).to_have_text("5,000.00")
+    expect(fact(staff, "Bankroll")).to_have_text("5,000.00")
     go(staff, f"/operator/markets/{win}")
     act(staff, "Offer", "Save", {"Singles limit": "500", "Multiples limit": "900", "Place market": "Placed"})
     act(staff, "Feed prices", "Send prices", {"Ash": "1"})

@@ -3,6 +3,7 @@
 import re
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from exchange import PASSWORD, Exchange
@@ -48,6 +49,7 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
         "/operator/forecast": ["1 hour", "6 hours", "1 day", "1 week", "New entry"],
         f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"]
         + ["Delay rules", "Offer", "Refresh"],
+        "/operator/settings": [],
         "/operator/inbox": [],
         "/operator/sportsbook": [],
         "/operator/approvals": [],
@@ -65,6 +67,7 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
     assert refused == []
 
 
+@pytest.mark.usefixtures("unwatched")
 def test_an_account_is_blocked_reopened_and_reset(cluster, visit):
     account, user = cluster.new_login()
     session, path = cluster.log_in(user), f"/accounts/{account.id}"
@@ -99,8 +102,9 @@ def test_a_service_key_is_made_named_in_the_acts_and_revoked(cluster, visit):
     page = visit(cluster, "/operator/staff")
     button(page, "New key").click()
     page.get_by_role("checkbox", name="Trader").check()
-    submit(page, "Create key", {"Name": "scores"})
+    submit(page, "Create key", {"Name": "scores", "Daily threshold": "250,000"})
     key = take_secret(page)
+    expect(page.get_by_label("Service keys")).to_contain_text("250,000.00 a day without approval")
     Exchange(cluster.urls, key).new_market(event=1, reference="by-key")
     go(page, "/operator/acts")
     expect(page.locator("tbody tr").first).to_contain_text("Key scores")
@@ -108,3 +112,12 @@ def test_a_service_key_is_made_named_in_the_acts_and_revoked(cluster, visit):
     act(page, "Revoke scores", "Revoke")
     expect(page.get_by_label("Service keys").locator(".badge")).to_have_text("Revoked")
     assert not cluster.accepts(key)
+
+
+def test_the_operator_changes_the_mode_of_four_eyes_and_an_empty_rest_stays(cluster, visit):
+    page = visit(cluster, "/operator/staff")
+    for mode, for_staff in ("Not required", False), ("Required of staff and keys", True):
+        act(page, "Change policy", "Save", {"Second person": mode})
+        expect(fact(page, "Second person")).to_have_text(mode)
+        policy = cluster.get("/policy")
+        assert (policy["four_eyes"], policy["four_eyes_for_staff"], policy["rest_s"]) == (False, for_staff, 120)

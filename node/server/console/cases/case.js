@@ -27,6 +27,7 @@ const RULES = {
   velocity: "Money passes through an account with little betting",
   takeover: "Credentials change after a login on a new network, and the money leaves",
   debt: "A non-runner leaves an account in debt after bets with few counterparties",
+  exclusion: "An account may belong to a person who is excluded or timed out",
   odds: "A price moves sharply before play",
   traffic: "Requests, refusals or failed logins are far above their usual rate",
   anomaly: "An account's betting is unusual",

@@ -16,6 +16,7 @@ import { marketBets } from "./bets.js";
 import { stateBadge } from "./markets.js";
 import { matchCard } from "./match.js";
 import { openNewMarket } from "./new-market.js";
+import { otherMarkets, sameRunner, showSuspended } from "./related.js";
 import { confirmResult, inWords, openResult } from "./result.js";
 
 const POLL_MS = 1000;
@@ -70,21 +71,31 @@ function openReconcile({ market }, done) {
   });
 }
 
-/** @param {Market} market @param {Runner} runner @param {() => void} done */
-function openRemoval({ market, non_runners }, { runner, name, factor }, done) {
-  const input = decimalInput(factor == null ? "" : String(factor / 1000));
+/** @param {Market} own @param {Runner} runner @param {() => void} done */
+async function openRemoval(own, runner, done) {
+  const markets = [own, ...(await otherMarkets(own)).filter((it) => it.non_runners !== "NONE")];
+  const rows = markets.flatMap((market) => {
+    const same = sameRunner(market, runner);
+    return same ? { ...market, input: decimalInput(same.factor == null ? "" : String(same.factor / 1000)) } : [];
+  });
   openForm({
-    title: `Remove ${name}`,
+    title: `Remove ${runner.name}`,
     action: "Remove runner",
     danger: true,
     body: [
       h("p", "", "Its bets become void, unmatched lays on other runners are cancelled, and an open market is ",
-        "suspended. This cannot be undone.", non_runners === "UNCOVERED" && " It can leave accounts in debt."),
-      field("Reduction factor (%)", input, "Lowers the matched prices of the other runners."),
+        "suspended. This cannot be undone.",
+        rows.some((it) => it.non_runners === "UNCOVERED") && " It can leave accounts in debt."),
+      field("Reduction factor (%)", rows[0].input, "Lowers the matched prices of the other runners."),
+      rows.slice(1).map(({ name, input }) => field(`Factor in ${name} (%)`, input, "Empty leaves the runner there.")),
     ],
     explained: true,
-    submit: (reference, options) => write("POST", `/markets/${market}/remove-runner`,
-      { runner, factor: parsePercent(input.value, 3, "reduction factor"), reference }, options).then(done),
+    submit(reference, options) {
+      const [{ factor }, ...others] = rows.filter(({ input }, at) => !at || input.value.trim())
+        .map(({ market, input }) => ({ market, factor: parsePercent(input.value, 3, "reduction factor") }));
+      const body = { runner: runner.runner, factor, others, reference };
+      return write("POST", `/markets/${own.market}/remove-runner`, body, options).then(showSuspended).then(done);
+    },
   });
 }
 
@@ -114,7 +125,7 @@ function actions(market, done) {
     trading && !market.in_play && market.flags?.in_play !== false
       && action("Turn in play", () => openInPlay(market, done)),
     trading && market.reconciliation === "PENDING" && action("Reconcile", () => openReconcile(market, done)),
-    (trading || result) && action(result ? "Correct" : "Settle", () => openResult(market, done)),
+    (trading || result) && action(result ? "Correct" : "Settle", () => openResult(market, done).catch(toastError)),
     !result?.void && action("Void", () => confirmResult(market, { void: true, fractions: [] }, done)),
     result && action("Finalise", () => openFinalise(market, result, done)),
     // Away from Suspend, so that a click just after the market suspends itself does not reopen it.
@@ -134,8 +145,8 @@ function runnerTable(market, done) {
       ["Last price", ({ last_price }) => (last_price ? odds(last_price) : "–"), "num wide"],
       ["Matched", ({ matched }) => money(matched), "num wide"],
       ["", (runner) => [
-        removable && runner.removed == null
-          && button("Remove", () => openRemoval(market, runner, done), { "aria-label": `Remove ${runner.name}` }),
+        removable && runner.removed == null && button("Remove",
+          () => openRemoval(market, runner, done).catch(toastError), { "aria-label": `Remove ${runner.name}` }),
         !market.finalised && market.non_runners !== "NONE" && (runner.removed != null || runner.status === "LOSER")
           && nonRunnerButton(market.market, runner, done),
       ], "num"],

@@ -91,9 +91,15 @@ function actions(match, done) {
     ]);
 }
 
-/** @param {Match["markets"][0]} market */
-function note({ shut, disagrees }) {
-  return shut ? word(shut) : disagrees && "Its result is not the score's";
+/** @param {Match["markets"][0]} market @param {() => void} done */
+function note({ market, name, shut, disagrees }, done) {
+  if (!shut) return disagrees && "Its result is not the score's";
+  return h("div", "row", word(shut), shut === "RELATED_MARKET_CHANGED" && may("runMarkets")
+    && button("Dismiss", () => openForm({
+      title: `Let ${name} open`, action: "Dismiss", danger: true, explained: true,
+      body: h("p", "", "A market with the same runners has a non-runner or a result. Bettors may know it."),
+      submit: (_, options) => send("POST", `/markets/${market}/dismiss`, {}, options).then(done),
+    }), { "aria-label": `Dismiss for ${name}` }));
 }
 
 /**
@@ -113,7 +119,7 @@ export function matchCard(signal, event) {
         columns: [
           ["Market", ({ market, name }) => link(name, `#/operator/markets/${market}`), "anywhere"],
           ["Status", statusBadge],
-          ["Note", note, "muted"],
+          ["Note", (market) => note(market, done), "muted"],
         ],
       })), POLL_MS);
   return view.element;

@@ -8,6 +8,7 @@ import { select } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { notice } from "../ui/parts.js";
 import { linesInWords } from "./lines.js";
+import { otherMarkets, sameRunner, showSuspended } from "./related.js";
 
 /** The positions behind the winner that each-way terms can pay. */
 const PLACES = ["2nd", "3rd", "4th"];
@@ -70,8 +71,9 @@ function finishingOrder(rows) {
  * Settles the market, or corrects it if it has a result.
  * @param {Market} market @param {MarketResult} result @param {() => void} done
  * @param {Runner[][]} [order] The runners by finishing position, if the result names places.
+ * @param {string} [also] The names of the other markets that the order settles.
  */
-export function confirmResult(market, result, done, order) {
+export function confirmResult(market, result, done, order, also) {
   const previous = market.result;
   openForm({
     title: previous ? "Confirm the correction" : "Confirm the result",
@@ -81,6 +83,7 @@ export function confirmResult(market, result, done, order) {
       h("p", "muted", [market.event_name, market.name, `${money(market.matched)} matched`].filter(Boolean).join(" · ")),
       notice(h("b", "", inWords(market, result))),
       order && h("p", "", `In order: ${order.map((tied) => tied.map(({ name }) => name).join(" = ")).join(", ")}.`),
+      also && notice(`This also settles ${also}.`, "warn"),
       previous && h("p", "", `This replaces: ${inWords(market, previous)}`),
       h("p", "", previous
         ? "The earlier payout is reversed. What an account cannot repay becomes debt."
@@ -90,8 +93,9 @@ export function confirmResult(market, result, done, order) {
     async submit(reference, options) {
       const ids = order?.map((tied) => tied.map(({ runner }) => runner));
       const named = ids ? { order: ids } : result.score ? { score: result.score } : { fractions: result.fractions };
-      const body = { ...(result.void ? { void: true } : named), reference };
-      await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body, options);
+      const body = { ...(result.void ? { void: true } : named), reference, ...(also && { all_markets: true }) };
+      await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body, options)
+        .then(showSuspended);
       done();
     },
   });
@@ -112,20 +116,29 @@ function openScore(market, done) {
 }
 
 /** @param {Market} market @param {() => void} done */
-export function openResult(market, done) {
+export async function openResult(market, done) {
   if (!market.winners) return openScore(market, done);
   const live = market.runners.filter(({ removed }) => removed == null);
-  const places = market.winners === 1 && live.length > 4 ? PLACES : [];
+  const others = (market.result || market.winners > 1 ? [] : await otherMarkets(market))
+    .filter(({ runners }) => runners.every((runner) => runner.removed != null || sameRunner(market, runner)));
+  const paid = Math.min(Math.max(...others.map(({ winners }) => winners)), live.length);
+  const [all, also] = [h("input", { type: "checkbox" }), listed(others.map(({ name }) => name))];
+  const places = market.winners === 1 && (live.length > 4 || paid > 1) ? PLACES : [];
   const choice = () => select([["lost", "Lost"], ["won", "Won"], ["tied", "Dead heat"],
     ...places.map((place) => /** @type {[string, string]} */ ([place, place]))]);
   const rows = live.map((runner) => ({ ...runner, choice: choice() }));
   openForm({
     title: market.result ? "Correct the result" : "Settle the market",
     action: "Review",
-    body: h("div", "", rows.map(({ name, choice }) => h("label", "fact", h("span", "anywhere", name), choice))),
+    body: [
+      h("div", "", rows.map(({ name, choice }) => h("label", "fact", h("span", "anywhere", name), choice))),
+      paid > 1 && h("label", "row", all, `Also settle ${also}`),
+    ],
     submit() {
       const fractions = winFractions(market, rows.map(({ runner, choice }) => ({ runner, outcome: choice.value })));
-      confirmResult(market, { void: false, fractions }, done, places.length ? finishingOrder(rows) : undefined);
+      const order = places.length ? finishingOrder(rows) : undefined;
+      if (all.checked && (order?.flat().length ?? 0) < paid) throw new Error(`Mark the first ${paid} runners.`);
+      confirmResult(market, { void: false, fractions }, done, order, all.checked ? also : "");
     },
   });
 }

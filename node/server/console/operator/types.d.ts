@@ -36,6 +36,15 @@ interface Cluster {
   hold?: { cluster: string; restored_to: number };
 }
 
+interface ClusterSettings {
+  in_force: boolean;
+  currency_fixed: boolean;
+  problem: string | null;
+  settings: { name: string; value: string; disagreeing: { node: number; value: string }[] }[];
+}
+
+type LostWithdrawal = { account: number; reference: string; amount: number };
+
 interface Activity {
   at: number;
   errors: number;

@@ -84,6 +84,15 @@ export const openRevocation = (path, name, explained, done) => openForm({
   submit: (_, options) => send("DELETE", path, undefined, options).then(done),
 });
 
+/** @param {Holder} holder @param {LoginKey} key */
+const openConfirmation = ({ path, isOwn, refresh }, { key, name }) => openForm({
+  title: `Confirm ${name}`,
+  action: "Confirm",
+  explained: !isOwn,
+  body: h("p", "", "The key was suspended after the password was recovered. Revoke it unless the owner made it."),
+  submit: (_, options) => send("POST", `${path}/keys/${key}/confirm`, {}, options).then(refresh),
+});
+
 /** @param {{ expires: number | null }} key */
 export function expiryOf({ expires }) {
   if (expires == null) return "Never";
@@ -92,6 +101,7 @@ export function expiryOf({ expires }) {
 
 /** @param {Holder} holder @param {Login} login */
 export function keysCard(holder, { has_password, keys }) {
+  const mayGrant = holder.isOwn || may("operate");
   return card("Keys", table({
     label: "Keys", rows: keys, key: ({ key }) => key, none: "No key.",
     columns: [
@@ -99,12 +109,14 @@ export function keysCard(holder, { has_password, keys }) {
       ["Access", ({ kind, scopes, networks }) => (kind === "API"
         ? [scopes.map(word).join(", "), h("small", "muted anywhere", networks.join(", ") || "Any network")]
         : word(kind))],
-      ["Expires", expiryOf],
+      ["Expires", (key) => (key.suspended ? h("div", "row", badge("Suspended", "warn"), mayGrant
+        && button("Confirm", () => openConfirmation(holder, key), { "aria-label": `Confirm ${key.name}` }))
+        : expiryOf(key))],
       ["", ({ key, name }) => holder.mayRevoke && button("Revoke",
         () => openRevocation(`${holder.path}/keys/${key}`, name, !holder.isOwn, holder.refresh),
         { "aria-label": `Revoke ${name}` }), "num"],
     ],
-  }), (holder.isOwn || may("operate")) && [
+  }), mayGrant && [
     button("New API key", () => openApiKey(holder)),
     has_password && button("New application key", () => openApplicationKey(holder)),
   ]);

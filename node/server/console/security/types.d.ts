@@ -15,6 +15,7 @@ interface LoginKey {
   scopes: Scope[];
   networks: string[];
   expires: number | null;
+  suspended: boolean;
 }
 
 /** The answers of a holder's `login`, `factors` and `sessions` together. */

@@ -17,30 +17,31 @@ import { marketOf } from "./names.js";
 const POLL_MS = 3000;
 const PAGE_ROWS = 20;
 
-/** @param {SportsbookTerms} terms @param {() => void} done */
-function openTerms(terms, done) {
-  const [bankroll, least, most] = [terms.bankroll, terms.min_stake, terms.max_return].map(money).map(decimalInput);
+/** @param {House} house @param {() => void} done */
+function openTerms({ terms, total_bankroll }, done) {
+  const [bankroll, least, most] = [total_bankroll, terms.min_stake, terms.max_return].map(money).map(decimalInput);
   openForm({
     title: "Change the house's terms",
     action: "Save",
     explained: true,
     body: [
-      field("Bankroll", bankroll, "Each cell can lose this much. 0 refuses all tickets."),
+      field("Bankroll", bankroll, "The most that the house can lose, divided among the cells. 0 refuses all tickets."),
       field("Minimum stake", least, "Of a whole ticket."),
       field("Maximum return", most, "A ticket that could return more is refused."),
     ],
     submit: (_, options) => send("PUT", "/sportsbook", {
-      bankroll: parseMoney(bankroll.value, "bankroll"),
+      total_bankroll: parseMoney(bankroll.value, "bankroll"),
       min_stake: parseMoney(least.value, "minimum stake"),
       max_return: parseMoney(most.value, "maximum return"),
     }, options).then(done),
   });
 }
 
-/** @param {{ terms: SportsbookTerms, totals: SportsbookTotals }} house @param {() => void} done */
-function position({ terms, totals }, done) {
+/** @param {House} house @param {() => void} done */
+function position(house, done) {
+  const { terms, totals, total_bankroll } = house;
   return [
-    !terms.bankroll && notice("The bankroll is 0, so every ticket is refused.", "warn"),
+    !total_bankroll && notice("The bankroll is 0, so every ticket is refused.", "warn"),
     tiles([
       ["Open tickets", count(totals.open_tickets), "Not yet decided"],
       ["Stakes", money(totals.stakes), "Of the open tickets"],
@@ -48,10 +49,10 @@ function position({ terms, totals }, done) {
       ["Result", profit(totals.result), "Stakes less returns of decided tickets"],
     ]),
     card("Terms", h("dl", "pad",
-      fact("Bankroll of each cell", money(terms.bankroll)),
+      fact("Bankroll", money(total_bankroll)),
       fact("Minimum stake", money(terms.min_stake)),
       fact("Maximum return", money(terms.max_return))),
-    may("setSportsbook") && button("Change terms", () => openTerms(terms, done))),
+    may("setSportsbook") && button("Change terms", () => openTerms(house, done))),
   ];
 }
 

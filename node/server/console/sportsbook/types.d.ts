@@ -5,8 +5,8 @@ type RunnerPrice = { runner: number; price: number };
 type NewLeg = RunnerPrice & { market: number };
 type PricePolicy = "EXACT" | "BETTER" | "ANY";
 type LegOutcome = { outcome: "WON" | "LOST" | "DEAD_HEAT" | "VOID"; numerator: number; denominator: number };
-type SportsbookTerms = Record<"bankroll" | "min_stake" | "max_return", number>;
 type SportsbookTotals = Record<"open_tickets" | "stakes" | "risk" | "result", number>;
+type House = { terms: Record<"min_stake" | "max_return", number>; totals: SportsbookTotals; total_bankroll: number };
 
 interface Odds {
   market: number;

@@ -11,10 +11,18 @@ import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { preview } from "./corrections.js";
 import { actorName, describe, gapWarning, readStaff, verdict } from "./deeds.js";
+import { modeOf } from "./policy.js";
 
 const POLL_MS = 3000;
 const LIST_MAX = 1000;
 const DECIDED_ROWS = 50;
+
+let operatorDecides = false;
+
+async function readPending() {
+  operatorDecides = may("operate") && await get("/policy").then(modeOf, () => "") === "staff";
+  return get("/approvals", { limit: LIST_MAX });
+}
 
 /**
  * A proposed result names runners by number.
@@ -59,7 +67,7 @@ function decisions(row, staff, done) {
   /** @param {Parameters<typeof openDecision>[0]} verb */
   const action = (verb) => button(verb, () => openDecision(verb, row, staff, done).catch(toastError));
   // Nobody can veto a proposal about themselves.
-  const choices = store.me.roles.includes(role)
+  const choices = (operatorDecides || store.me.roles.includes(role))
     && [action("Approve"), deed.staff !== store.me.staff && action("Reject")];
   return [
     h("div", "row", isOwn ? action("Retract") : choices),
@@ -88,7 +96,7 @@ export function pendingApprovals(signal) {
   function done() {
     view.refresh();
   }
-  const load = () => Promise.all([get("/approvals", { limit: LIST_MAX }), readStaff()]);
+  const load = () => Promise.all([readPending(), readStaff()]);
   const view = resource(signal, load, ([{ approvals, complete }, staff]) => [
     h("div", "", gapWarning(complete)),
     approvalCard("Approvals", "Nothing waits for approval.", approvals, staff, done),
@@ -104,7 +112,7 @@ export function approvalsScreen(root, signal, [id]) {
   async function load() {
     // Newer decided proposals could crowd a pending one out of a single list.
     const [pending, all, staff] = await Promise.all([
-      get("/approvals", { limit: LIST_MAX }), get("/approvals", { decided: true, limit: LIST_MAX }), readStaff(),
+      readPending(), get("/approvals", { decided: true, limit: LIST_MAX }), readStaff(),
     ]);
     /** @type {Approval[]} */
     const decided = all.approvals.filter((/** @type {Approval} */ { status }) => status !== "PROPOSED");
@@ -121,7 +129,7 @@ export function approvalsScreen(root, signal, [id]) {
         approvalCard("Decided", "Nothing has been decided yet.", decided.slice(0, DECIDED_ROWS), staff, done),
       ],
   ], POLL_MS);
-  const about = may("operate") ? "Only staff can approve. The operator's token can propose, and retract its proposals."
+  const about = may("operate") ? "The operator's token can approve only while four eyes bind just staff and keys."
     : "Under the four-eyes policy, these acts need a second person.";
   root.append(heading("Approvals", about, id && link("All approvals", "#/operator/approvals")), view.element);
 }

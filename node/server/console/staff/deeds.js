@@ -15,7 +15,7 @@ const ACTIONS = {
   set_sportsbook: "Set the sportsbook's terms", set_offer: "Offer at fixed odds", end_offer: "End fixed-odds offer",
   set_odds: "Feed fixed odds", put_match: "Create match", score: "Report score",
   feed_silent: "Suspend for a silent feed", correct_factor: "Correct reduction factor",
-  late_non_runner: "Late non-runner", write_off: "Write off debt",
+  late_non_runner: "Late non-runner", write_off: "Write off debt", dismiss_news: "Dismiss a related market's change",
 };
 
 /**

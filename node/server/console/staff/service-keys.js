@@ -2,11 +2,12 @@
 
 import { get, send } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { word } from "../core/format.js";
+import { money, word } from "../core/format.js";
+import { parseMoney } from "../core/parse.js";
 import { ROLES, may } from "../core/rights.js";
 import { expiryOf, grantFields, openRevocation } from "../security/keys.js";
 import { checkboxes } from "../ui/controls.js";
-import { openForm } from "../ui/dialog.js";
+import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { showSecret } from "../ui/secret.js";
@@ -18,16 +19,18 @@ const POLL_MS = 5000;
 /** @param {() => void} done */
 function openNewKey(done) {
   const roles = checkboxes("Roles", Object.fromEntries(Object.entries(ROLES).filter(([role]) => role !== "admin")), []);
-  const grant = grantFields(roles.element);
+  const [grant, daily] = [grantFields(roles.element), decimalInput()];
   openForm({
     title: "New service key",
     action: "Create key",
     explained: true,
-    body: grant.body,
+    body: [grant.body, field("Daily threshold", daily,
+      "What it may pay or settle in 24 hours without approval. Empty takes the policy's thresholds.")],
     async submit(_, options) {
-      const key = { ...grant.read(), roles: roles.read() };
+      const daily_threshold = daily.value.trim() ? parseMoney(daily.value, "daily threshold") : undefined;
+      const key = { ...grant.read(), roles: roles.read(), daily_threshold };
       const { token, approval } = await send("POST", "/service-keys", key, options);
-      const use = "A program sends it as its bearer token. You cannot approve what it proposes.";
+      const use = `A program sends it as its bearer token.${may("operate") ? "" : " You cannot approve its acts."}`;
       showSecret({ title: "The service key", label: "Token", secret: token, use, approval });
       done();
     },
@@ -43,8 +46,9 @@ export function serviceKeysCard(signal) {
     label: "Service keys", rows: keys, key: ({ key }) => key, none: "No program has a key.",
     columns: [
       ["Name", ({ name, maker }) => [name, h("small", "muted", "By ", actorName(maker, staff))], "name-cell"],
-      ["Access", ({ roles, networks, revoked }) => [
+      ["Access", ({ roles, networks, revoked, daily_threshold: daily }) => [
         roles.map(word).join(", "), !revoked && h("small", "muted anywhere", networks.join(", ") || "Any network"),
+        daily != null && h("small", "muted", `${money(daily)} a day without approval`),
       ]],
       ["Expires", (key) => (key.revoked ? badge("Revoked") : expiryOf(key))],
       ["", ({ key, name, revoked }) => !revoked && may("manageStaff") && button("Revoke",

@@ -1,7 +1,11 @@
 // The bodies of staff, the policy, approvals and acts.
 
 type Actor = { kind: "operator" } | { kind: "account"; account: number } | { kind: "staff"; staff: number };
-type Policy = { four_eyes: boolean; payment_threshold: number; market_threshold: number; rest_s: number };
+
+interface Policy extends Record<"payment_threshold" | "market_threshold" | "rest_s", number> {
+  four_eyes: boolean;
+  four_eyes_for_staff?: boolean;
+}
 
 interface StaffMember {
   staff: number;
@@ -23,6 +27,7 @@ interface ServiceKey {
   revoked: boolean;
   networks: string[];
   expires: number | null;
+  daily_threshold?: number;
 }
 
 interface Deed extends Record<"account" | "market" | "staff" | "amount", number | null> {

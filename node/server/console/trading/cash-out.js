@@ -82,17 +82,21 @@ function openCashOut(id) {
 
 /** @param {Market} market @param {CashOutQuote} quote */
 function quoteDetails(market, { value, exposure, funds_needed, cancelled_orders, hedges }) {
-  const names = new Map(market.runners.map(({ runner, name }) => [runner, name]));
+  const runners = new Map(market.runners.map((runner) => [runner.runner, runner]));
+  // The node bounds only a cash-out that names no least value, and this form names the quote.
+  const isPoor = hedges.some(({ runner, side, price }) =>
+    ((runners.get(runner)?.last_price ?? price) / price - 1) * (side === "BACK" ? 1 : -1) > 0.1);
   /** @param {string} name @param {Child} amount */
   const fact = (name, amount) => h("div", { class: "fact", "data-key": name }, h("dt", "", name), h("dd", "", amount));
   return [
     hedges.map(({ runner, side, price, size }) => h("p", { class: "row hedge", "data-key": runner },
-      badge(word(side), side === "BACK" ? "back" : "lay"), h("span", "grow", names.get(runner)),
+      badge(word(side), side === "BACK" ? "back" : "lay"), h("span", "grow", runners.get(runner)?.name),
       h("b", "", `${money(size)} at ${odds(price)} or better`))),
     h("dl", "",
       fact("Your result, at worst", h("b", "", profit(value))),
       fact("Held until settlement", money(exposure)),
       funds_needed > 0 && fact("Reserve to add from your balance", money(funds_needed))),
+    isPoor && notice("These prices are much worse than the last traded ones.", "warn"),
     cancelled_orders > 0 && notice(`This also cancels your ${plural(cancelled_orders, "unmatched bet")} here.`, "warn"),
     h("small", "muted", "If prices move against you first, nothing happens. Profit is paid at settlement, less any " +
       "commission. A void market or a non-runner can change the result."),
