@@ -20,6 +20,7 @@ mod people;
 mod products;
 mod protection;
 mod records;
+mod safeguards;
 mod sportsbook;
 mod world;
 
@@ -155,6 +156,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
             .and_then(|()| approvals::episode(seed))
             .and_then(|()| feeds::episode(seed))
             .and_then(|()| people::episode(seed))
+            .and_then(|()| safeguards::episode(seed))
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }

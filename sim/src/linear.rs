@@ -6,8 +6,8 @@
 //!
 //! Markets debit and credit a wallet without a client seeing it, so a wallet is modelled as its statement: an
 //! append-only list of numbered lines. A deposit or withdrawal appends one line, markets append any number at any time,
-//! and a balance is the one after some line. Clients see every change to a market except its scheduled start and the
-//! end of its auctions.
+//! and a balance is the one after some line. Clients see every change to a market except its scheduled start, the
+//! end of its auctions, and a suspension by a related market.
 //!
 //! The checker uses only the clients' history, never committed entries or node state.
 

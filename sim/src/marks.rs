@@ -185,6 +185,10 @@ pub const ELASTIC_MARKS: &[Mark] = &[
     mark("split.snapshot_deferred", "A snapshot waits until the group that has split off is durable."),
 ];
 
+/// What only the `settings` scenario can reach.
+pub const SETTINGS_MARKS: &[Mark] =
+    &[mark("settings.changed", "The storage nodes agree on another value of a setting.")];
+
 /// What happens seldom, and in a simulation as often as its plan says. None of it is in the pure code of
 /// a cell, whose replicas would differ.
 #[rustfmt::skip]
@@ -230,7 +234,7 @@ mod tests {
 
     #[test]
     fn every_mark_in_the_code_is_listed_and_every_listed_one_is_in_the_code() {
-        assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS].concat()));
+        assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS, SETTINGS_MARKS].concat()));
         assert_eq!(sources::names("seldom"), listed(SELDOM));
     }
 }

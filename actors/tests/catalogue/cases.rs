@@ -30,7 +30,10 @@ impl Rig {
 
     fn conclude(&mut self, case: CaseId, confirms: bool) {
         let review = Review { confirms, reviewer: INSIDER, note: String::new() };
-        assert_eq!(self.by(INSIDER, Command::Admin(AdminCommand::ReviewCase { case, review }.into())), Verdict::Done);
+        assert_eq!(
+            self.by(Actor::Operator, Command::Admin(AdminCommand::ReviewCase { case, review }.into())),
+            Verdict::Done
+        );
     }
 
     fn is_held(&mut self, account: AccountId) -> bool {

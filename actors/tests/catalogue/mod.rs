@@ -7,6 +7,7 @@ mod cleared;
 mod corrections;
 mod filing;
 mod four_eyes;
+mod known_outcomes;
 mod markets;
 mod orders;
 mod payouts;

@@ -23,6 +23,7 @@ use stakehold_raft::{
 };
 
 use crate::golden::{commands::definition, lines::check, reference};
+use stakehold_actors::domain::oversight::admin::{Actor, AdminCommand, Attributed};
 
 type Node = WithMeta<Cell>;
 type Items = Vec<Item<MetaOr<MetaCommand, Command>>>;
@@ -224,6 +225,12 @@ fn populated_in_format(format: u16) -> Replica<Node> {
     assert_eq!(pair.run(HERE, remove), Verdict::Done);
     let settle = |market, result| Command::Settle { market, result, reference: reference(&format!("settle-{market}")) };
     assert_eq!(pair.run(HERE, settle(settled, winner(302, &[301, 302]))), Verdict::Done);
+
+    if format >= format::KNOWN_OUTCOMES {
+        let command = Command::Admin(AdminCommand::DismissNews { market: race }.into());
+        pair.run(HERE, Command::By(Attributed { actor: Actor::Operator, reason: String::new(), command }.into()));
+        assert_eq!(pair.run(HERE, Command::Open { market: race }), Verdict::Done);
+    }
 
     let waits = pair.bet(HERE, order(ben, race, (303, Back), 500, 30_000, "short"), 1_500);
     assert!(waits.iter().any(|effect| matches!(effect, Effect::OrderPending { .. })));

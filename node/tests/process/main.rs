@@ -6,6 +6,7 @@
 mod audit;
 mod backup;
 mod crash;
+mod defaults;
 mod disk_faults;
 mod disks;
 mod elastic;

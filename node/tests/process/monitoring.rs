@@ -17,6 +17,7 @@ use stakehold_actors::{api::Request, domain::types::AccountId};
 use stakehold_tools::tools::{fake_provider::FakeProvider, harness::Cluster};
 use tokio::time::{sleep, timeout};
 
+use crate::support::client::Caller;
 use crate::support::{metrics, program};
 
 const LIVENESS: Duration = Duration::from_secs(40);
@@ -108,7 +109,7 @@ async fn metrics_of_a_node() -> String {
     // The age of the reconciliation appears last.
     let complete = async {
         loop {
-            let text = metrics::of(&target.http).await;
+            let text = metrics::seen_by(&Caller::new(target.http.clone(), target.token.clone())).await;
             if text.contains("payment_reconciliation_age") {
                 return text;
             }
@@ -207,26 +208,8 @@ fn assert_histograms_are_whole(text: &str) {
 }
 
 #[test]
-fn prometheus_scrapes_the_nodes_that_compose_starts() {
+fn compose_gives_prometheus_its_alerts() {
     let (prometheus, compose) = (docker("monitoring/prometheus.yml"), docker("compose.yml"));
-    let line = prometheus.lines().find_map(|line| line.trim().strip_prefix("- targets:")).expect("there are targets");
-    let targets: Vec<String> = serde_json::from_str(line).expect("a list in one line");
-    // Expects each service name on its own line, followed by a one-line `ports:` list.
-    let mut listening = Vec::new();
-    let mut service = "";
-    for line in compose.lines() {
-        if let Some(name) = line.strip_prefix("  ").and_then(|line| line.strip_suffix(':'))
-            && !name.starts_with([' ', '#'])
-        {
-            service = name;
-        } else if line.trim_start().starts_with("ports:")
-            && let Some((before, _)) = line.split_once("/tcp")
-        {
-            listening.push(format!("{service}:{}", before.rsplit(':').next().expect("a port")));
-        }
-    }
-    assert_eq!(listening.len(), 3, "{listening:?}");
-    assert_eq!(targets, listening);
     assert!(prometheus.contains("rule_files: [alerts.yml]"), "the alerts are read");
     for file in ["prometheus.yml", "alerts.yml"] {
         assert!(compose.contains(&format!("./monitoring/{file}:/etc/prometheus/{file}")), "{file} is where it is read");

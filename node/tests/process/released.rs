@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use stakehold_actors::domain::format;
 use tempfile::TempDir;
 
+use crate::support::store::failure;
 use crate::support::{PROGRAM, client::Caller, eventually, metrics, site::Site};
 
 /// The cluster's directory, and the answers that the release gave.
@@ -94,6 +95,11 @@ async fn check_backup(name: &str) -> (Site, Value) {
 
     let mut restore = Command::new(PROGRAM);
     restore.arg("restore").arg(&backup);
+    let unused = tempfile::tempdir().unwrap();
+    assert!(
+        failure(Command::new(PROGRAM).args(restore.get_args()).arg("--dir").arg(unused.path())).contains("--currency")
+    );
+    restore.args(["--currency", "GBP"]);
     let (mut site, _) = Site::write(restore, 1, &[]).await;
     site.start().await;
     let report: Value = serde_json::from_slice(&fs::read(site.path("restore.json")).unwrap()).unwrap();

@@ -104,11 +104,13 @@ const LAYERS: &[Layers] = &[
             &["kernel", "payments"],
             &["exchange"],
             &["attach", "recovery"],
+            &["voting"],
             &["auth", "query", "audit", "feed", "journal", "status", "sportsbook"],
             &["leader"],
             &["router"],
             &["replica"],
             &["failure", "limits", "trace", "work", "bet_delay"],
+            &["settings"],
         ],
     },
 ];

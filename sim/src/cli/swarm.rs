@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cluster::coverage,
-    marks::{ELASTIC_MARKS, MARKS, Mark},
+    marks::{ELASTIC_MARKS, MARKS, Mark, SETTINGS_MARKS},
     overlay,
 };
 
@@ -106,7 +106,11 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
     overlay::require_for(args.what.bug()?)?;
     let deadline = args.minutes.map(|minutes| began + Duration::from_secs_f64(minutes * 60.0));
     let line = ProgressBar::new_spinner().with_style(ProgressStyle::with_template("{spinner} {msg}")?);
-    let wanted = if args.what.scenario == "elastic" { ELASTIC_MARKS } else { MARKS };
+    let wanted = match args.what.scenario.as_str() {
+        "elastic" => ELASTIC_MARKS,
+        "settings" => SETTINGS_MARKS,
+        _ => MARKS,
+    };
     let mut totals = Totals { wanted, ..Totals::default() };
     let mut pool = Pool::new(args.jobs);
     let (mut worst, mut told_at) = (OK, began);

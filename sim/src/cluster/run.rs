@@ -39,6 +39,7 @@ mod operator;
 mod payers;
 mod sampling;
 mod service;
+mod settings;
 mod shipper;
 mod state;
 mod statuses;
@@ -55,7 +56,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold_actors::shell::{Limits, kernel::Record};
+use stakehold_actors::shell::{Limits, Rules, kernel::Record};
 use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement::Placement};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -79,7 +80,6 @@ use crate::{
     rng,
     trace::{Event, Trace},
 };
-use stakehold_actors::shell::Rules;
 
 /// Of the operator's token.
 const TOKEN_HASH: [u8; 32] = [0x5a; 32];
@@ -427,7 +427,7 @@ impl Run {
     // -- nodes --
 
     fn start(&mut self, id: NodeId) {
-        let record = self.record();
+        let (record, ballot) = (self.record(), self.ballot());
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         if node.life.is_some() {
             return;
@@ -438,7 +438,7 @@ impl Run {
             payments: self.setup.payments.then(provider::terms),
             ..Rules::default()
         };
-        let limits = Limits { calls_per_cell: self.setup.tuning.calls_per_cell, fallback, ..Limits::default() };
+        let limits = Limits { calls_per_cell: self.setup.tuning.calls_per_cell, fallback, ballot, ..Limits::default() };
         let usual = usual(&self.setup);
         node.set_disk(self.now, Faults { capacity: node.capacity, ..usual.clone() }, &usual);
         (node.disk_fails, node.heard, node.slow_read_us) = (false, false, 0);

@@ -7,6 +7,7 @@ mod clocks;
 mod entries;
 mod groups;
 mod hooks;
+pub(super) mod settings;
 mod shared;
 
 use std::{
@@ -162,6 +163,7 @@ struct Committed {
     overdue: Overdue,
     answers: Answers,
     coverage: Coverage,
+    elected: settings::Elected,
     /// The first leader that was seen in each term.
     leaders: BTreeMap<(CellId, u64), NodeId>,
     entries: u64,
@@ -230,6 +232,7 @@ impl Watch {
                 leaders: BTreeMap::new(),
                 entries: 0,
                 funded_across: 0,
+                elected: settings::Elected::default(),
             }),
         });
         WATCH.set(Some(watch.clone()));

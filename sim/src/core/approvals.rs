@@ -101,7 +101,9 @@ impl Model {
             }
         }
         if !self.four_eyes || of_account.max(of_staff) + payment.amount.abs() <= THRESHOLD {
-            self.paid.insert(payment.reference, (payment, self.four_eyes.then_some(now), Some(actor)));
+            // Until then the default policy binds staff, with thresholds that these amounts do not reach.
+            let counts = self.four_eyes || matches!(actor, Actor::Staff(_));
+            self.paid.insert(payment.reference, (payment, counts.then_some(now), Some(actor)));
             return Answer::Paid;
         }
         let waiting = self.proposals.values().filter(|proposal| proposal.end.is_none() && proposal.proposer == actor);

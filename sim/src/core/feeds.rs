@@ -36,6 +36,7 @@ struct Model {
     events: Vec<Event>,
     due: BTreeMap<Actor, Stamp>,
     expired: BTreeMap<Actor, Stamp>,
+    timeouts: BTreeMap<Actor, u64>,
 }
 
 impl Model {
@@ -46,11 +47,19 @@ impl Model {
         }
     }
 
+    /// A feed that acts after its heartbeat has expired is watched again.
+    fn acted(&mut self, now: Stamp, actor: Actor) {
+        if let Some(timeout_ms) = self.timeouts.get(&actor).filter(|timeout_ms| **timeout_ms > 0) {
+            self.due.entry(actor).or_insert(now + timeout_ms);
+        }
+    }
+
     fn heartbeat(&mut self, now: Stamp, actor: Actor, timeout_ms: u64) -> Verdict {
         if actor == TRADER {
             return Verdict::Forbidden;
         }
         self.due.remove(&actor);
+        self.timeouts.insert(actor, timeout_ms);
         self.due.extend((timeout_ms > 0).then_some((actor, now + timeout_ms)));
         Verdict::Heartbeat { expired_at: self.expired.get(&actor).copied() }
     }
@@ -78,6 +87,7 @@ pub(super) fn episode(seed: u64) -> Result<(), Violation> {
             world.command(HOME, now, by(actor, Command::Open { market }));
             markets.push(market);
             model.events.push(Event { is_open: true, in_play: false, actors: [actor].into() });
+            model.acted(now, actor);
         } else if rng.percent(50) {
             let timeout_ms = *rng.pick(&[0, 500, 1_000, 3_000]);
             let beat = Command::Admin(Box::new(AdminCommand::FeedHeartbeat { cell: HOME, timeout_ms }));
@@ -91,6 +101,7 @@ pub(super) fn episode(seed: u64) -> Result<(), Violation> {
             let event = &mut model.events[at];
             *(if turns { &mut event.in_play } else { &mut event.is_open }) = true;
             event.actors.insert(actor);
+            model.acted(now, actor);
         }
         if rng.percent(5) {
             world.restart(HOME)?;

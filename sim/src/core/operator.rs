@@ -11,7 +11,12 @@ use stakehold_actors::{
 };
 use stakehold_raft::{CellId, ids::kind};
 
+use super::approvals::by;
 use super::{Intent, LIVE_MARKETS, Run};
+use stakehold_actors::domain::{
+    oversight::admin::{Actor, AdminCommand},
+    types::MarketId,
+};
 
 /// The highest stake where operators are exacting.
 pub(super) const MOST: Minor = Minor(250);
@@ -31,9 +36,19 @@ impl Run {
             (_, 4) => Command::TurnInPlay { market, bet_delay_s: 1 },
             _ => Command::Open { market },
         };
+        if status == Some(MarketStatus::Suspended) && self.rng.percent(80) {
+            self.dismiss_news(market);
+        }
         self.propose(cell, command);
         if status == Some(MarketStatus::Open) && self.rng.percent(80) {
             self.intents.push_front(Intent::Propose(cell, Command::Open { market }));
+        }
+    }
+
+    fn dismiss_news(&mut self, market: MarketId) {
+        let cell = CellId(market.cell().unwrap());
+        if self.world.books.cell(cell).format() >= format::KNOWN_OUTCOMES {
+            self.call(cell, by(Actor::Operator, Command::Admin(AdminCommand::DismissNews { market }.into())));
         }
     }
 
@@ -138,6 +153,12 @@ impl Run {
         let cell = CellId(market.cell().unwrap());
         self.call(cell, Command::RemoveRunner { market, runner, factor, reference });
         self.intents.push_front(Intent::Propose(cell, Command::Open { market }));
+        for other in self.markets.clone() {
+            if other != market && other.cell() == market.cell() && self.rng.percent(70) {
+                self.dismiss_news(other);
+                self.intents.push_front(Intent::Propose(cell, Command::Open { market: other }));
+            }
+        }
     }
 
     pub(super) fn settle(&mut self) {

@@ -121,7 +121,7 @@ impl Customer {
     }
 }
 
-fn hash(password: u8) -> PasswordHash {
+pub(super) fn hash(password: u8) -> PasswordHash {
     PasswordHash { memory_kib: 8, passes: 1, salt: [0; 16], output: Digest([password; 32]) }
 }
 
@@ -129,7 +129,7 @@ fn login(account: AccountId, action: LoginAction) -> Command {
     Command::Login(Box::new(LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action }))
 }
 
-fn person(account: AccountId, action: PersonAction) -> Command {
+pub(super) fn person(account: AccountId, action: PersonAction) -> Command {
     login(account, LoginAction::Person(action))
 }
 

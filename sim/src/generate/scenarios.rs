@@ -23,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 48] = [
+pub const SCENARIOS: [Scenario; 49] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -181,6 +181,11 @@ pub const SCENARIOS: [Scenario; 48] = [
         make: catching_up,
     },
     Scenario { name: "held-format", what: "a swarm whose logs stay readable by an older version", make: held_format },
+    Scenario {
+        name: "settings",
+        what: "a swarm whose nodes come back with other values of a cluster setting",
+        make: settings,
+    },
     Scenario { name: "five-replicas", what: "a swarm whose cells have five replicas each", make: five_replicas },
     Scenario { name: "one-node", what: "a swarm of one node, with no peer to restore lost data", make: one_node },
     Scenario {
@@ -229,6 +234,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         format_held: false,
         miniature: false,
         journal: None,
+        votes: false,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -394,6 +400,13 @@ fn held_format(rng: &mut Rng) -> Profile {
     // It makes a difference where a cell stands still.
     let mut profile = rng.pick(&[cells_down, ailing_node, lemon, swarm])(rng);
     profile.tuning.format_held = true;
+    profile
+}
+
+fn settings(rng: &mut Rng) -> Profile {
+    let mut profile = rng.pick(&[swarm, rolling_upgrade, groups::shared_groups, elastic::elastic])(rng);
+    profile.tuning.votes = true;
+    profile.faults.extend([Kind::Kill, Kind::PowerLossOfAll]);
     profile
 }
 

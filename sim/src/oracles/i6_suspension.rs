@@ -12,7 +12,7 @@ use stakehold_actors::domain::{
     format,
     money::ledger::{Account, Posting},
     ordering::{delay::LATENESS_MS_MAX, starting_price::Reconciliation},
-    types::{AccountId, MarketId, MarketStatus, Minor},
+    types::{AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, RunnerId},
 };
 use stakehold_raft::{
     CellId,
@@ -52,6 +52,8 @@ struct Life {
     auctions: Option<Reconciliation>,
     /// The status in which it turns in-play when its auctions end.
     turns: Option<MarketStatus>,
+    definition: MarketDefinition,
+    removed: Vec<RunnerId>,
 }
 
 impl Life {
@@ -211,6 +213,8 @@ impl Times {
                 in_play: market.in_play(),
                 epoch: market.epoch(),
                 start: market.definition().start.filter(|start| *start > stamp),
+                removed: old.as_ref().map(|old| old.removed.clone()).unwrap_or_default(),
+                definition: market.definition().clone(),
                 cancel_epochs: old.map(|old| old.cancel_epochs).unwrap_or_default(),
                 auctions: None,
                 turns: None,
@@ -268,6 +272,8 @@ impl Times {
                     epoch: 0,
                     start: definition.start.filter(|start| *start > facts.entry.stamp),
                     cancel_epochs: BTreeMap::new(),
+                    definition: (**definition).clone(),
+                    removed: Vec::new(),
                     auctions: has_sp.then_some(Reconciliation::Pending),
                     turns: None,
                 };
@@ -284,24 +290,62 @@ impl Times {
             (Command::Reconcile { market }, Verdict::Done) => {
                 self.lives.entry(*market).and_modify(Life::reconcile);
             }
-            (Command::RemoveRunner { market, .. }, Verdict::Done) if facts.first[number] => {
+            (Command::RemoveRunner { market, runner, .. }, Verdict::Done) if facts.first[number] => {
                 if let Some(life) = self.lives.get_mut(market) {
                     if life.status == MarketStatus::Open {
                         life.status = MarketStatus::Suspended;
                     }
                     life.epoch += 1;
+                    life.removed.push(*runner);
                 }
+                self.suspend_related(cell, *market, |_, _, shared| shared == *runner);
             }
             (Command::UpdateMarket { market, update, .. }, Verdict::Done) if facts.first[number] => {
+                for runner in self.lives.get_mut(market).into_iter().flat_map(|life| &mut life.definition.runners) {
+                    update
+                        .runner_names
+                        .iter()
+                        .filter(|(id, _)| **id == runner.id)
+                        .for_each(|(_, name)| runner.name.clone_from(name));
+                }
                 if let (Some(life), Some(start)) = (self.lives.get_mut(market), update.start) {
                     life.start = start.filter(|start| *start > facts.entry.stamp || life.start.is_some());
                     self.start(facts.entry.stamp, facts);
                 }
             }
-            (Command::Settle { market, .. }, Verdict::Done) if facts.first[number] => {
+            (Command::Settle { market, result, .. }, Verdict::Done) if facts.first[number] => {
                 self.enter(*market, MarketStatus::Closed);
+                self.suspend_related(cell, *market, |own, other, _| match result {
+                    MarketResult::FinishingOrder(_) => true,
+                    MarketResult::Fractions(_) => other.winners.max(1) != own.winners.max(1),
+                    MarketResult::Score(_) | MarketResult::Void => false,
+                });
             }
             _ => {}
+        }
+    }
+
+    /// Suspends the event's other markets that still have a runner of this one about which something is known.
+    fn suspend_related(
+        &mut self,
+        cell: CellId,
+        id: MarketId,
+        is_known: impl Fn(&MarketDefinition, &MarketDefinition, RunnerId) -> bool,
+    ) {
+        let has_format = self.formats.get(&cell).is_some_and(|format| *format >= format::KNOWN_OUTCOMES);
+        let Some(own) = self.lives.get(&id).filter(|_| has_format).map(|life| life.definition.clone()) else { return };
+        for (_, life) in
+            self.lives.iter_mut().filter(|(other, life)| **other != id && life.definition.event == own.event)
+        {
+            let mut shared = life
+                .definition
+                .runners
+                .iter()
+                .filter(|runner| own.runners.contains(runner) && !life.removed.contains(&runner.id));
+            let is_live = matches!(life.status, MarketStatus::Open | MarketStatus::Suspended);
+            if is_live && shared.any(|runner| is_known(&own, &life.definition, runner.id)) {
+                life.enter(MarketStatus::Suspended);
+            }
         }
     }
 

@@ -38,6 +38,9 @@ pub struct Tuning {
     /// None: as a real node's, whose volumes few plans fill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub journal: Option<JournalTuning>,
+    /// Whether the nodes elect the cluster's settings, from files that are edited twice during the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub votes: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -113,15 +113,15 @@ impl Cell {
 
     /// Tells a market what no snapshot stores for it: its format's rules, and the runners that the score has decided.
     pub(super) fn derive_guards(&mut self, id: MarketId) {
-        let is_guarded =
-            |market: &&Market| self.format >= format::KNOWN_OUTCOMES && market.status() != MarketStatus::Closed;
-        let Some(market) = self.market(id).filter(is_guarded) else { return };
+        let Some(market) = self.market(id).filter(|_| self.format >= format::KNOWN_OUTCOMES) else { return };
         let known = self.matches.get(&market.definition().event);
         let rule = known.and_then(|known| Some((&known.scored(id)?.rule, known.board)));
         let is_decided = |runner| rule.is_some_and(|(rule, board)| rule.decides_runner(board, runner));
         let decided = market.definition().runners.iter().zip(0..).filter(|(runner, _)| is_decided(runner.id));
-        let decided = decided.map(|(_, number)| number).collect();
-        Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).guard(decided);
+        let guard = (market.status() != MarketStatus::Closed).then(|| decided.map(|(_, number)| number).collect());
+        if market.guard() != guard.as_ref() {
+            Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).set_guard(guard);
+        }
     }
 
     /// As [`derive_guards`](Self::derive_guards), and lets the orders on those runners lapse.

@@ -34,12 +34,13 @@ impl Cell {
         self.related(id, has_runner).map(|other| (other, News::NonRunner(runner))).collect()
     }
 
-    /// A finishing order tells about every market with its runners, and a winner only about those that pay more places.
+    /// A finishing order tells about every market with its runners, and winners only about those with another number of places.
+    /// One with as many may be about another period, such as half-time.
     pub(super) fn news_of_result(&self, id: MarketId, result: &MarketResult) -> Vec<(MarketId, News)> {
         let is_told = |own: &Market, other: &Market| match result {
             MarketResult::FinishingOrder(_) => shared_runners(own, other).next().is_some(),
             MarketResult::Fractions(_) => {
-                other.definition().winners > own.definition().winners.max(1)
+                other.definition().winners.max(1) != own.definition().winners.max(1)
                     && shared_runners(own, other).next().is_some()
             }
             MarketResult::Void | MarketResult::Score(_) => false,

@@ -59,6 +59,7 @@ impl Cell {
     ) -> Result<(), Refusal> {
         self.transition(ctx, id, act)?;
         self.review_news(id);
+        self.derive_guards(id);
         self.head.deadlines.set(ctx.stamp, Deadline::Settlement(id));
         Ok(())
     }

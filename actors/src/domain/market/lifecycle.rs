@@ -106,13 +106,17 @@ impl Market {
         let has_offers = |runner: &u16, side| {
             self.runners[usize::from(*runner)].book.against(side, Tick::any_price(side)).next().is_some()
         };
-        self.supplement.ruled_out.iter().any(|runner| has_offers(runner, Side::Back) || has_offers(runner, Side::Lay))
+        self.supplement
+            .guard
+            .iter()
+            .flatten()
+            .any(|runner| has_offers(runner, Side::Back) || has_offers(runner, Side::Lay))
     }
 
     pub(crate) fn lapse_ruled_out(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         let (ruled_out, reason) =
-            (self.supplement.ruled_out.clone(), WithdrawReason::Lapsed(LapseReason::RunnerRemoved));
+            (self.supplement.guard.clone().unwrap_or_default(), WithdrawReason::Lapsed(LapseReason::RunnerRemoved));
         self.withdraw_all(out, |order| ruled_out.contains(&order.runner).then_some(reason));
         self.finish(out, false);
         Ok(())

@@ -25,12 +25,10 @@ pub(crate) struct Supplement {
     pub(super) restatements: Arc<Restatements>,
     #[serde(with = "shared")]
     pub(super) holds: Arc<Holds>,
-    /// This and the next are [derived](Market::guard) from the cell's state.
+    /// The runners that take no orders, ascending. It is derived from the cell's state, and is `None` in a closed market
+    /// and before [`KNOWN_OUTCOMES`](crate::domain::format::KNOWN_OUTCOMES).
     #[serde(skip)]
-    pub(super) bounds_cash_outs: bool,
-    /// The runners that take no orders, ascending.
-    #[serde(skip)]
-    pub(super) ruled_out: Vec<u16>,
+    pub(super) guard: Option<Vec<u16>>,
 }
 
 impl Market {
@@ -54,13 +52,16 @@ impl Market {
         self.supplement = supplement;
     }
 
-    /// Turns on the rules of [`KNOWN_OUTCOMES`](crate::domain::format::KNOWN_OUTCOMES).
-    pub(crate) fn guard(&mut self, ruled_out: Vec<u16>) {
-        (self.supplement.bounds_cash_outs, self.supplement.ruled_out) = (true, ruled_out);
+    pub(crate) fn guard(&self) -> Option<&Vec<u16>> {
+        self.supplement.guard.as_ref()
+    }
+
+    pub(crate) fn set_guard(&mut self, guard: Option<Vec<u16>>) {
+        self.supplement.guard = guard;
     }
 
     pub(super) fn is_ruled_out(&self, runner: u16) -> bool {
-        self.supplement.ruled_out.binary_search(&runner).is_ok()
+        self.supplement.guard.as_ref().is_some_and(|ruled_out| ruled_out.binary_search(&runner).is_ok())
     }
 
     /// While this is set, the market opens only in play.

@@ -10,6 +10,7 @@ use stakehold_actors::domain::{
 };
 
 use super::*;
+use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
 
 const OWNER: AccountId = AccountId(1);
 
@@ -22,7 +23,14 @@ impl Table {
 
     pub(super) fn call(&self, share_bp: u32) -> CashOut {
         let reference = self.rig.reference();
-        CashOut { account: OWNER, market: self.id, reference, share_bp, min_value: None, market_version: None }
+        CashOut {
+            account: OWNER,
+            market: self.id,
+            reference,
+            share_bp,
+            min_value: Some(ANY_VALUE),
+            market_version: None,
+        }
     }
 
     fn quote(&self, call: &CashOut) -> Result<Quote, Refusal> {
@@ -379,4 +387,16 @@ fn in_random_books_the_value_is_the_worst_case_and_exposure_never_rises() {
     }
     println!("{accepted} accepted; refusals: {refusals:?}");
     assert!(accepted > 500 && refusals.contains(&Refusal::NotFilled) && refusals.contains(&Refusal::ExposureWouldRise));
+}
+
+#[test]
+fn without_a_minimum_it_loses_at_most_a_tenth_of_its_stake_against_the_last_price() {
+    // A pot of 3,000 takes 1,000 at the last price of 3.00, 909 at 3.30 and 882 at 3.40.
+    for (price, value) in [(330, Ok(-91)), (340, Err(Refusal::ValueTooLow))] {
+        let mut table = Table::new();
+        table.hold(1, Back, 300, 1_000);
+        table.bet(3, limit(1, Back, price, 5_000));
+        let done = table.cash_out(&CashOut { min_value: None, ..table.call(WHOLE_BP) });
+        assert_eq!(done.map(|done| done.value.0), value);
+    }
 }

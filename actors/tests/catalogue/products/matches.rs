@@ -239,3 +239,21 @@ fn a_match_opens_only_with_a_start_and_keeps_its_teams() {
     assert_eq!(table.statuses(), [Suspended; 9]);
     assert_eq!(Rig::new(11).run(fixture(None, "Ash")), Verdict::Refused(Refusal::WrongState));
 }
+
+#[test]
+fn orders_on_a_score_that_is_ruled_out_lapse_and_do_not_return_with_it() {
+    let mut table = Table::of_match();
+    table.id = table.event().markets[4].market;
+    let nil_nil = table.market().definition().runners.iter().find(|runner| runner.name == "0-0").unwrap().id.0;
+    table.rig.ok(call(MatchAction::TurnInPlay { bet_delay_s: None }));
+    let mut kept = limit(nil_nil, Back, 800, 700);
+    kept.order.persistence = Persistence::Persist;
+    let order = table.bet(1, kept);
+    for (live, lay) in [("1-0", Err(Refusal::RunnerRemoved)), ("0-0", Ok(Minor::ZERO))] {
+        table.report([live, "", ""]);
+        table.rig.ok(call(MatchAction::Open));
+        assert_eq!((table.view(order).lapsed, table.margin(1)), (Minor(700), 0));
+        let placed = table.place(2, &[limit(nil_nil, Lay, 800, 700)]);
+        assert_eq!(placed.map(|orders| orders[0].matched).map_err(|(refusal, _)| refusal), lay);
+    }
+}

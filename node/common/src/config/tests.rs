@@ -150,10 +150,10 @@ fn errors_name_the_setting_and_the_fix() {
 
 #[test]
 fn the_annotated_file_sets_only_the_given_values() {
-    let decided = BTreeMap::from([("node", "3".to_string()), ("listen.http", "0.0.0.0:80".into())]);
+    let decided = BTreeMap::from([("node", "3".to_string()), ("listen.http", "127.0.0.1:80".into())]);
     let text = annotated(&decided);
     let config = parse(&text, &[]).unwrap();
-    assert_eq!(config, parse("node = 3\nlisten.http = \"0.0.0.0:80\"", &[]).unwrap());
+    assert_eq!(config, parse("node = 3\nlisten.http = \"127.0.0.1:80\"", &[]).unwrap());
     for key in KEYS {
         assert!(text.contains(key.meaning) && text.contains(&key.variable()), "{}", key.path);
     }
@@ -211,4 +211,19 @@ fn a_file_that_names_no_policy_gets_the_safe_ones() {
     assert_eq!(names.map(|name| config.ballot.uses.text(name)), ["COVERED", "true", "true", "true"]);
     assert_eq!((config.limits.account_work_ms, config.limits.resting_orders), (50, 10_000));
     assert!(config.ballot.names.is_empty(), "{:?}", config.ballot.names);
+}
+
+#[test]
+fn a_node_that_others_can_reach_must_choose_about_tls_and_a_proxy_must_be_named() {
+    let refusal = |text: &str| parse(&format!("node = 1\n{text}"), &[]).err().unwrap_or_default();
+    assert!(refusal("listen.http = \"0.0.0.0:80\"").contains("set `tls.http`"));
+    assert_eq!(refusal("listen.http = \"0.0.0.0:80\"\ntls.http = false"), "");
+    let site = "site.url = \"https://bets.example.org\"";
+    assert!(refusal(site).contains("trusted_proxies"));
+    assert_eq!(refusal(&format!("{site}\ntrusted_proxies = \"10.0.0.1\"")), "");
+}
+
+#[test]
+fn identity_comes_before_deposits_and_bets() {
+    assert_eq!(parse("node = 1", &[]).unwrap().ballot.uses.text("identity.required_for"), "bets,deposits");
 }

@@ -132,6 +132,10 @@ impl Fake {
         self.calls.lock().unwrap().last().cloned().expect("no call came")
     }
 
+    pub fn last_write(&self) -> Call {
+        self.calls.lock().unwrap().iter().rfind(|call| !call.request.is_read()).cloned().expect("no write came")
+    }
+
     pub fn asked(&self) -> usize {
         self.calls.lock().unwrap().len()
     }

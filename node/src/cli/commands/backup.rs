@@ -70,7 +70,7 @@ pub(crate) enum BackupCommand {
 #[command(after_help = "\
 Examples:
   stakehold backup run /mnt/backup/exchange
-  stakehold backup run s3://backups/exchange --target https://n1.example.org:8081")]
+  stakehold backup run s3://backups/exchange --key-file backup.key --target https://n1.example.org:8081")]
 pub(crate) struct RunArgs {
     #[command(flatten)]
     store: StoreArgs,

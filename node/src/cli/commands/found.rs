@@ -27,7 +27,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example:
-  stakehold found --seeds http://n1:8081,http://n2:8081,http://n3:8081")]
+  stakehold found --seeds https://n1:8081,https://n2:8081,https://n3:8081")]
 pub(crate) struct FoundArgs {
     /// The URLs of all founders, separated by commas.
     #[arg(long, required = true, value_name = "URLS")]

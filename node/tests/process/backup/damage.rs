@@ -145,7 +145,9 @@ async fn a_restore_does_without_a_lost_object_or_names_the_latest_point_that_is_
         (report, String::from_utf8(output.stderr).unwrap())
     };
     let whole = restore(&[]).0.unwrap();
-    for name in ["head", "bases/000001", last("bases/", 0), last("snapshots/", 0), last("log/", 0), last("log/", 1)] {
+    for name in
+        ["start", "head", "bases/000001", last("bases/", 0), last("snapshots/", 1), last("log/", 0), last("log/", 1)]
+    {
         let (path, intact) = (directory.path().join(name), fs::read(directory.path().join(name)).unwrap());
         fs::write(&path, &intact[1..]).unwrap();
         let (mut report, said) = restore(&[]);

@@ -48,6 +48,7 @@ async fn an_excluded_account_cannot_even_hedge_but_its_bets_settle_and_it_can_wi
     let exchange = Exchange::start(1, &[]).await;
     let (market, other) = (exchange.market().await, exchange.customer(1, 100_000).await);
     let (orders, support) = (format!("{market}/orders"), exchange.staff("support", &["support"]).await);
+    exchange.relax().await;
     // The accounts spread over the cells, so most are not in the market's.
     let mut customers = Vec::new();
     for account in 7..11 {

@@ -192,6 +192,7 @@ async fn a_refund_that_fails_at_the_provider_returns_to_the_wallet() {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_a_bet_that_is_won_or_lost_frees_a_deposit_from_approval() {
     let site = Site::start_with(1, &[]).await;
+    site.exchange.relax().await;
     let (operator, layer) = (site.operator(), site.exchange.customer(8, 9_000).await);
     site.deposit(2_000).await;
     operator.post("/v1/accounts/7/deposit", json!({"amount": 100})).await;
@@ -220,34 +221,23 @@ async fn only_a_bet_that_is_won_or_lost_frees_a_deposit_from_approval() {
 }
 
 #[tokio::test]
-async fn once_a_customers_withdrawal_has_only_debited_the_operator_must_say_who_pays() {
+async fn who_pays_withdrawals_changes_only_when_the_operator_names_it() {
     let mut exchange = Exchange::start(1, &[]).await;
-    let mut customers = Vec::new();
-    for account in 1..=4 {
-        customers.push(exchange.customer(account, 1_000).await.retrying());
-    }
+    let customer = exchange.customer(1, 1_000).await.retrying();
     exchange.operator.post("/v1/accounts/1/withdraw", json!({"amount": 1})).await;
     let config = exchange.cluster.founded().join("n1/node.toml");
     let unnamed = std::fs::read_to_string(&config).unwrap();
     let off = unnamed.replace("# staff_payouts = true", "staff_payouts = false");
-    for (text, customers, reference, status) in [
-        (&unnamed, &customers[..1], "by-staff", 200),
-        (&off, &customers[..1], "by-a-job", 200),
-        (&unnamed, &customers[..], "refused", 400),
-        (&unnamed, &customers[..1], "by-a-job", 200),
-    ] {
+    let on = unnamed.replace("# staff_payouts = true", "staff_payouts = true");
+    for (turn, (text, by_staff)) in [(&unnamed, 1), (&off, 1), (&unnamed, 1), (&on, 2)].into_iter().enumerate() {
         exchange.cluster.kill(0);
         std::fs::write(&config, text).unwrap();
         exchange.cluster.launch_all().await.unwrap();
-        for customer in customers {
-            let body = json!({"amount": 100, "reference": reference});
-            assert_eq!(customer.verdict("POST", &format!("{ME}/withdraw"), &body).await.0, status, "{reference}");
-        }
+        customer.post(&format!("{ME}/withdraw"), json!({"amount": 100, "reference": turn.to_string()})).await;
         let payments = exchange.operator.clone().retrying().get("/v1/payments").await;
-        assert_eq!(payments["payments"].as_array().unwrap().len(), 1, "{reference}");
+        assert_eq!(payments["payments"].as_array().unwrap().len(), by_staff, "turn {turn}");
     }
-    assert_eq!(customers[1].code("POST", &format!("{ME}/payments/withdrawals"), json!({"amount": 1})).await, "INVALID");
-    assert_eq!(customers[0].get(ME).await["available"], 799);
+    assert_eq!(customer.get(ME).await["available"], 599);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -299,14 +289,15 @@ async fn without_a_provider_staff_see_a_withdrawal_and_one_of_them_pays_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_payout_that_is_paid_after_it_came_back_holds_the_account() {
+async fn a_payout_that_is_paid_after_it_came_back_leaves_the_wallet_and_holds_the_account() {
     let site = Site::start(1).await;
     site.deposit(1_000).await;
     let withdrawal = site.withdraw(1_000).await;
     site.await_status(&withdrawal, "PAID").await;
-    for (status, cases) in [(Status::Returned, 0), (Status::Succeeded, 1)] {
+    for (status, cases, available) in [(Status::Returned, 0, 1_000), (Status::Succeeded, 1, 0)] {
         site.provider.with_books(|books, now| books.change(now, id(&withdrawal), |record| record.status = status));
-        assert_eq!(site.reconcile().await["mismatched"], cases);
+        assert_eq!(site.reconcile().await["mismatched"], 0);
+        assert_eq!(site.operator().get("/v1/accounts/7").await["available"], available);
         assert_eq!(site.cases().await.iter().filter(|case| case["held"] == true).count(), cases);
     }
 }

@@ -285,3 +285,16 @@ fn bad_amounts_too_many_payments_and_old_formats_are_refused() {
     rig.cell = Cell::new(CellId(0), Cells::new(1).unwrap());
     assert_eq!(rig.begin(Flow::Deposit, 1), Err(Refusal::WrongState));
 }
+
+#[test]
+fn a_payout_that_succeeds_after_its_return_is_taken_again_into_debt() {
+    let (mut rig, _) = Rig::funded(8_000);
+    let payout = rig.sending(8_000);
+    rig.observe(&payout, Facts { returned: true, ..captured() });
+    let reference = rig.reference();
+    rig.run(Command::Withdraw { account: ADA, amount: Minor(3_000), reference }).unwrap();
+    let read = rig.cell.payment_by_id(payout.id).unwrap().updated;
+    rig.pay(PaymentCommand::Revise { id: payout.id, seen: seen(&payout, captured()), read }).unwrap();
+    assert_eq!((rig.status(&payout), &rig.money()[..2]), (PaymentStatus::Paid, &[0, 3_000][..]));
+    assert_eq!(rig.cases(), [Rule::Payment]);
+}

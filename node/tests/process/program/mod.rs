@@ -251,7 +251,12 @@ fn bad_settings_give_a_one_line_error_and_change_nothing() {
         (&["--tls-ca", their_ca.to_str().unwrap()], 1, "not issued by this cluster's CA"),
         (&["--log-level", "loud"], 1, "`log.level` (loud) is not a level"),
         (&["--listen-http", "here"], 1, "`listen.http` (here) has to be an IP address and a port"),
-        (&["--listen-http", "203.0.113.1:80"], 1, "The HTTP address 203.0.113.1:80 cannot be used"),
+        (&["--listen-http", "203.0.113.1:80"], 1, "set `tls.http`"),
+        (
+            &["--listen-http", "203.0.113.1:80", "--tls-http", "false"],
+            1,
+            "The HTTP address 203.0.113.1:80 cannot be used",
+        ),
         (&["--log-fromat", "json"], 2, ""),
     ];
     for (further, code, says) in cases {

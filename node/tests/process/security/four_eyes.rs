@@ -29,9 +29,9 @@ pub(super) async fn with_policy(exchange: &Exchange) -> [Caller; 2] {
     let turn_on =
         ["policy", "set", "--four-eyes", "on", "--payment-threshold", "10000.00", "--market-threshold", "50.00"];
     let first = exchange.staff("first", &roles).await;
-    assert!(String::from_utf8_lossy(&first.ctl(&turn_on).stderr).contains("two admins"));
+    assert!(String::from_utf8_lossy(&exchange.operator.ctl(&turn_on).stderr).contains("two admins"));
     let second = exchange.staff("second", &roles).await;
-    first.ctl_text(&turn_on);
+    exchange.operator.ctl_text(&turn_on);
     [first, second]
 }
 

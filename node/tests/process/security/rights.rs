@@ -50,10 +50,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner trade payments", "begin_deposit"),
     ("operator owner payments support risk auditor", "login keys factors sessions identity personal_data"),
     ("operator owner support", "revoke_key end_session end_sessions"),
-    ("operator owner", "set_password add_key"),
+    ("operator owner", "set_password add_key confirm_key"),
     ("owner", "begin_enrolment confirm_enrolment remove_factor renew_recovery_codes ask_for_check"),
     ("operator staff", "cluster cluster_stats cluster_nodes forecast dev_nodes staff policy approvals reject"),
-    ("operator staff", "service_keys"),
+    ("operator staff", "service_keys cluster_settings"),
     ("operator admin", "add_service_key revoke_service_key"),
     ("operator trader", "feed_heartbeat"),
     ("staff", "approve"),
@@ -61,7 +61,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "operator trader",
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
          remove_runner set_delay_rules add_calendar_entry remove_calendar_entry put_match score open_event suspend_event
-         event_in_play postpone_event void_event",
+         event_in_play postpone_event void_event dismiss_news",
     ),
     ("operator payments support risk auditor", "accounts payments pending_identities find_account"),
     ("operator payments risk auditor", "audit payment_reconciliation"),
@@ -69,6 +69,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator payments", "deposit set_discount approve_withdrawal reject_withdrawal reconcile_payments"),
     ("operator support", "set_profile disable_login reset_login"),
     ("operator risk", "set_cap set_identity set_standing release_hold open_case confirm_case dismiss_case correct"),
+    ("operator risk", "dismiss_lost_withdrawal"),
+    ("operator payments support risk auditor", "lost_withdrawals"),
     ("operator risk auditor", "cases case corrections preview_correction"),
     ("operator owner support risk", "set_limit time_out exclude"),
     ("operator owner", "confirm_limits request_return"),
@@ -98,7 +100,7 @@ const ALLOWED: &[(&str, &str)] = &[
 /// These take no token, or check a credential of their own.
 const PUBLIC: &str = "log_in present_factor redeem_reset_code site public_markets register confirm_registration \
                       ask_for_recovery identity_webhook dev_mail currency stripe_webhook generic_webhook log_status \
-                      log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics openapi";
+                      log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics leaders openapi";
 
 /// What a service key with every role that it can have may not do.
 const FOR_PEOPLE: &str = "approve approve_withdrawal reset_login log_out set_limit time_out exclude";
@@ -134,6 +136,7 @@ fn body(route: &str) -> Value {
         }
         "put_catalogue_event" => json!({"name": "Final", "sport": {"id": 1, "name": "Football"}}),
         "update_market" => json!({"clear_start": true}),
+        "dismiss_lost_withdrawal" => json!({"reference": "w-1"}),
         "settle" | "resettle" => json!({"winners": [1]}),
         "remove_runner" => json!({"runner": 2, "factor": 20_000}),
         "deposit" | "withdraw" | "begin_deposit" | "request_withdrawal" => json!({"amount": 1}),

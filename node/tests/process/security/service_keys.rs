@@ -50,6 +50,7 @@ async fn a_key_needs_two_admins_and_neither_it_nor_its_maker_approves_its_propos
 async fn a_key_ends_with_its_maker_and_keeps_to_its_networks() {
     let exchange = Exchange::start(1, &[]).await;
     let maker = exchange.staff("maker", &["admin"]).await;
+    exchange.relax().await;
     let make = async |by: &Caller, networks: Value| {
         let made = by.post("/v1/service-keys", json!({"name": "k", "roles": ["risk"], "networks": networks})).await;
         by.with_token(&made["token"])
@@ -92,6 +93,6 @@ async fn a_silent_feed_suspends_only_its_events_in_play() {
     eventually("it expires", async || statuses().await == "1 SUSPENDED, 3 OPEN, 4 SUSPENDED, 2 OPEN").await;
     assert!(key.ctl_text(&["service-keys", "heartbeat", "--timeout", "0"]).contains("It last expired at"));
     assert_eq!(operator.ctl_text(&["acts"]).matches("feed silent").count(), 2);
-    let text = metrics::of(&operator.url).await;
+    let text = metrics::seen_by(operator).await;
     assert!(text.lines().any(|line| line.starts_with("stakehold_feed_expiries_total") && line.ends_with(" 1")));
 }

@@ -31,6 +31,7 @@ pub struct Race {
 impl House {
     pub async fn start(nodes: usize) -> Self {
         let exchange = Exchange::start(nodes, &[]).await;
+        exchange.relax().await;
         let (operator, customer) = (exchange.operator.clone(), exchange.customer(7, BALANCE).await);
         operator.ctl_text(&["sportsbook", "terms", "--bankroll", "1000000", "--min-stake", "1.00"]);
         Self { exchange, operator, customer, events: Cell::new(0) }

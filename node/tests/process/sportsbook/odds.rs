@@ -144,7 +144,7 @@ async fn the_trader_learns_why_prices_are_not_quoted() {
     for route in ["offer", "offer/withheld"] {
         assert_eq!(operator.get(&race.path(route)).await["withheld"]["code"], "SURE_PROFIT");
     }
-    let gauges = metrics::of(&operator.url).await;
+    let gauges = metrics::seen_by(operator).await;
     assert!(gauges.lines().any(|line| line.starts_with("stakehold_offers_withheld") && line.ends_with(" 1")));
 }
 

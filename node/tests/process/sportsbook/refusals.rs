@@ -81,7 +81,8 @@ async fn limits_of_the_house_and_of_the_player_bind_tickets() {
     let single =
         async |unit: i64| house.customer.code("POST", "/v1/tickets", ticket(&races[..1], json!({"unit": unit}))).await;
     assert_eq!(single(BALANCE + 1).await, "INSUFFICIENT_FUNDS");
-    operator.ctl_text(&["sportsbook", "terms", "--bankroll", "20.00"]);
+    // Each of the four cells gets 20.00.
+    operator.ctl_text(&["sportsbook", "terms", "--bankroll", "80.00"]);
     assert_eq!([single(600).await, single(401).await, single(400).await], ["OK", "LIABILITY_LIMIT", "OK"]);
     operator.ctl_text(&["sportsbook", "terms", "--bankroll", "1000"]);
 

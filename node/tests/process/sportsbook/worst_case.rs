@@ -31,7 +31,7 @@ async fn the_audit_shows_ticket_risk_debt_and_winnings_that_have_left() {
     expect(0, 4_500).await;
     let text = operator.ctl_text(&["ledger", "audit"]);
     assert!(["Every penny", "worst case", "40.00", "45.00", "85.00"].iter().all(|part| text.contains(part)), "{text}");
-    let is_published = async || metrics::of(&operator.url).await.contains("stakehold_unrecoverable_winnings 4500\n");
+    let is_published = async || metrics::seen_by(operator).await.contains("stakehold_unrecoverable_winnings 4500\n");
     eventually("the metric", is_published).await;
 
     // The layer now holds all that it was paid.

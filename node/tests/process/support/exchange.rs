@@ -56,6 +56,14 @@ impl Exchange {
         Self { cluster, operator }
     }
 
+    /// Staff act alone, and winnings do not rest.
+    pub async fn relax(&self) {
+        let policy = json!({"four_eyes": false, "four_eyes_for_staff": false, "payment_threshold": 0, "market_threshold": 0, "rest_s": 0});
+        self.operator.ok("PUT", "/v1/policy", policy).await;
+        // An audit's markers follow the policy to every cell.
+        self.operator.get("/v1/audit").await;
+    }
+
     pub fn at(&self, node: usize, caller: &Caller) -> Caller {
         caller.at(&self.cluster.target().nodes[node].http)
     }

@@ -2,11 +2,14 @@
 //!
 //! Each attempt is a separate operation. An attempt with an unknown outcome may take effect at any later time.
 
-use std::{collections::BTreeSet, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use stakehold_actors::{
     api::{ApiError, MarketView, Request, Response, StatementLine},
-    domain::types::{MarketId, MarketResult, Minor, Refusal},
+    domain::types::{MarketDefinition, MarketId, MarketResult, Minor, Refusal},
 };
 
 use super::{answers::reports, requests::instructions_of};
@@ -22,6 +25,8 @@ pub struct History {
     starting: BTreeSet<MarketId>,
     /// Markets with a starting price.
     auctioned: BTreeSet<MarketId>,
+    /// As first seen.
+    definitions: BTreeMap<MarketId, MarketDefinition>,
 }
 
 /// A question, and where its answer belongs.
@@ -54,6 +59,7 @@ impl History {
         }
         if let Ok(Response::Market(view)) = answer {
             let market = view.summary.market;
+            self.definitions.entry(market).or_insert_with(|| view.definition.clone());
             let look = Op::Look { market };
             self.calls.push(Call { client, invoked, returned: Some(now), op: look, answer: Some(shown(view)) });
             if is_auctioned && self.auctioned.insert(market) {
@@ -78,7 +84,27 @@ impl History {
     /// # Errors
     /// When no order of the calls explains what clients were told of some wallet or market.
     pub fn check(&self) -> Result<Vec<Object>, Violation> {
-        linear::check(&self.calls)
+        linear::check(&[&self.calls[..], &self.related_suspensions()].concat())
+    }
+
+    /// A removal or a result may suspend the event's markets that have the same runners.
+    fn related_suspensions(&self) -> Vec<Call> {
+        let (mut seen, mut suspensions) = (BTreeSet::new(), Vec::new());
+        for call in &self.calls {
+            let (Op::Remove { market, .. } | Op::Close { market, void: false, .. }) = &call.op else { continue };
+            let Some(own) = self.definitions.get(market).filter(|_| seen.insert(&call.op)) else { continue };
+            let is_related = |other: &MarketDefinition| {
+                other.event == own.event && other.runners.iter().any(|runner| own.runners.contains(runner))
+            };
+            let related = self.definitions.iter().filter(|(id, other)| *id != market && is_related(other));
+            suspensions.extend(related.map(|(id, _)| Call {
+                op: Op::Suspend { market: *id },
+                returned: None,
+                answer: None,
+                ..call.clone()
+            }));
+        }
+        suspensions
     }
 }
 

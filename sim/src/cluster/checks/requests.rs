@@ -331,6 +331,9 @@ pub fn words(command: &Command) -> Words {
         sportsbook::priced(command).map_or_else(|| command.clone(), |it| sportsbook::unpriced(&it.request));
     match &mut command {
         Command::Cancel { in_funding, .. } => *in_funding = false,
+        Command::CreateMarketWith { definition, options, reference, .. } if *options == Default::default() => {
+            command = Command::CreateMarket { definition: definition.clone(), reference: reference.clone() };
+        }
         Command::CreateMarketWith { default_non_runners, .. } => *default_non_runners = Default::default(),
         _ => {}
     }

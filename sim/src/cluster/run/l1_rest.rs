@@ -379,6 +379,7 @@ impl Run {
             .or_else(|| self.unmended_volume())
             .or_else(|| self.unmended())
             .or_else(|| self.unrotated())
+            .or_else(|| self.disagreement())
     }
 
     /// Every node knows whose the operator's token is and what the cluster was founded with.

@@ -182,7 +182,11 @@ impl Watch {
         results: &mut Vec<Applied<Cell>>,
     ) -> Result<(), Violation> {
         let Witness { cell: group, term, index, .. } = *entry;
-        let Some(bytes) = entry.batch.filter(|_| group != CellId::META) else { return Ok(()) };
+        let Some(bytes) = entry.batch else { return Ok(()) };
+        if group == CellId::META {
+            committed.elected.hear(bytes);
+            return Ok(());
+        }
         let unreadable = || Violation::new("Raft", format!("entry {index} of {group} is unreadable"));
         let batches = steps.iter().map(|step| Some((step.cell, decode(step.batch?)?)));
         let batches: Vec<_> = batches.collect::<Option<_>>().ok_or_else(unreadable)?;
@@ -229,7 +233,7 @@ impl Watch {
         did: &Applied<Cell>,
     ) -> Result<(), Violation> {
         let (books, now_us) = (&committed.books, self.now_us.get());
-        // Four eyes are off, so an act has the effect of its command. The cells' own simulation checks approvals.
+        // Four eyes do not bind the operator, so an act has the effect of its command. The cells' own simulation checks approvals.
         let bare = |item: &Item<Command>| match item {
             Item::Command(Command::By(act)) => Item::Command(act.command.clone()),
             item => item.clone(),
@@ -246,6 +250,7 @@ impl Watch {
             outcomes: &did.outcomes,
             effects: &did.effects,
         };
+        committed.elected.check(books.cell(cell).format(), entry.items)?;
         committed.funded_across += funded_across(&entry);
         committed.verdicts.hear(&entry);
         committed.verdicts.note_sealed(books.cell(entry.cell));

@@ -157,12 +157,16 @@ impl Maker<'_> {
     fn life(&mut self, place: u64, from: u64, to: u64) {
         let runners = 2 + self.rng.below(4);
         let winners = if runners > 3 && self.rng.percent(30) { 2 + (self.calls % 2) as u16 } else { 1 };
+        // A removal leaves a market with the same runners suspended, so most have their own.
+        let others = if self.calls.is_multiple_of(3) { 0 } else { 10 * place };
         let definition = MarketDefinition {
             event: EventId(1 + place / 2 + 100 * (from / 1_000)),
             event_name: "event".into(),
             name: format!("market {place}"),
             market_type: if winners == 1 { "WIN" } else { "PLACE" }.into(),
-            runners: (1..=runners).map(|n| RunnerDefinition { id: RunnerId(n), name: format!("runner {n}") }).collect(),
+            runners: (1..=runners)
+                .map(|n| RunnerDefinition { id: RunnerId(n), name: format!("runner {}", n + others) })
+                .collect(),
             winners,
             complete: self.rng.percent(80),
             bet_delay_s: 0,

@@ -36,7 +36,7 @@ impl Cell {
         self.spread(id, None, |own, other| {
             let tells = match result {
                 MarketResult::FinishingOrder(_) => true,
-                MarketResult::Fractions(_) => other.definition.winners > own.definition.winners.max(1),
+                MarketResult::Fractions(_) => other.definition.winners.max(1) != own.definition.winners.max(1),
                 MarketResult::Score(_) | MarketResult::Void => false,
             };
             tells && other.live.iter().any(|runner| other.still_shares(own, *runner))

@@ -67,6 +67,7 @@ pub struct LostWithdrawal {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DismissLostWithdrawal {
+    /// The lost withdrawal's.
     #[schema(value_type = named::Reference)]
     pub reference: Reference,
 }

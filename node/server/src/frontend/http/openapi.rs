@@ -127,7 +127,10 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     }
     if let Some(body) = route.body {
         let shape = body(schemas);
-        if schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference")) {
+        // That body's reference is the withdrawal's, and not the call's.
+        if route.name != "dismiss_lost_withdrawal"
+            && schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference"))
+        {
             operation = operation.parameter(idempotency_key(schemas));
         }
         // No body counts as an empty object.

@@ -148,7 +148,8 @@ impl Call<'_, '_> {
     }
 }
 
-/// The order among another market's runners. `None` if it has one that the settled market lacks or has removed.
+/// The order among another market's runners. `None` if it has one that the settled market lacks or has removed, or if the
+/// order leaves some of its places open.
 fn order_for(other: &MarketView, own: &MarketView, order: &[Vec<RunnerId>]) -> Option<MarketResult> {
     let (runners, settled) = (remaining(other), remaining(own));
     runners.iter().all(|runner| settled.iter().any(|same| same.is_same(runner))).then_some(())?;
@@ -156,7 +157,10 @@ fn order_for(other: &MarketView, own: &MarketView, order: &[Vec<RunnerId>]) -> O
         let kept = Vec::from_iter(position.iter().copied().filter(|id| runners.iter().any(|runner| runner.id == *id)));
         (position.is_empty() || !kept.is_empty()).then_some(kept)
     };
-    Some(MarketResult::FinishingOrder(order.iter().filter_map(kept).collect()))
+    let order = Vec::from_iter(order.iter().filter_map(kept));
+    let places = usize::from(other.definition.winners).min(runners.len());
+    (order.concat().len() >= places || order.last().is_some_and(Vec::is_empty))
+        .then_some(MarketResult::FinishingOrder(order))
 }
 
 fn remaining(market: &MarketView) -> Vec<&RunnerDefinition> {

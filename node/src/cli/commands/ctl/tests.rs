@@ -296,7 +296,7 @@ async fn dev_keeps_the_operators_only_token() {
 async fn arguments_map_to_request_fields() {
     let served = served().await;
     operator(&served, "markets settle 100000001 --winner 2").await;
-    let Request::Settle { result, .. } = served.fake.last().request else { panic!() };
+    let Request::Settle { result, .. } = served.fake.last_write().request else { panic!() };
     let share = |runner, numerator| (RunnerId(runner), WinFraction { numerator, denominator: 1 });
     assert_eq!(result, MarketResult::Fractions(vec![share(1, 0), share(2, 1)]));
     operator(&served, "accounts cap 7 --lift").await;
@@ -306,7 +306,7 @@ async fn arguments_map_to_request_fields() {
     operator(&served, "markets in-play 100000001").await;
     assert_eq!(served.fake.last().request, Request::TurnInPlay { market: MARKET, bet_delay_s: 5 });
     operator(&served, "markets remove-runner 100000001 2 --factor 16.2").await;
-    assert!(matches!(served.fake.last().request, Request::RemoveRunner { factor: 16_200, .. }));
+    assert!(matches!(served.fake.last_write().request, Request::RemoveRunner { factor: 16_200, .. }));
     operator(&served, "orders cancel --market 100000001 5 6 --account 7").await;
     let Request::Cancel { orders, .. } = served.fake.last().request else { panic!() };
     let which: Vec<WhichOrder> = orders.into_iter().map(|order| order.which).collect();

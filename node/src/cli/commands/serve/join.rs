@@ -63,7 +63,8 @@ impl JoinArgs {
         let existing = existing.map(|bytes| text::decode(&bytes));
         let has_id = |text: &str| text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("node"));
         let parse = |text: &str| parse_without_id(text, config_file, overrides);
-        if parse(existing.as_deref().unwrap_or(""))?.founding.exists() {
+        // Without a file, the token says whether to use TLS.
+        if parse(existing.as_deref().unwrap_or("tls.http = true"))?.founding.exists() {
             return Ok(());
         }
         let token = read_token(token_file)?;

@@ -24,7 +24,7 @@ pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
     // Zero means that any number may win, so use the actual number.
     let winners = if last.winners > 0 { last.winners } else { won.max(1) as u16 };
     let definition = MarketDefinition {
-        event: EventId(event_number(&first.event)),
+        event: event_of(name, &first.event),
         event_name: short(&first.event_name.clone().unwrap_or_else(|| format!("recorded event {}", first.event))),
         name: short(&first.name.clone().unwrap_or_else(|| format!("{market_type} {name}"))),
         market_type: short(&market_type),
@@ -78,9 +78,9 @@ fn short(name: &str) -> String {
     name.chars().map(|c| if c.is_control() { ' ' } else { c }).take(NAME_CHARACTERS_MAX).collect()
 }
 
-/// The recorded event id, or its hash if it is not numeric.
-fn event_number(event: &str) -> u64 {
-    event.parse().unwrap_or_else(|_| xxhash_rust::xxh3::xxh3_64(event.as_bytes()) >> 11)
+/// Each market gets an event of its own. Markets are replayed at their own pace, so one must not suspend another.
+fn event_of(market: &str, event: &str) -> EventId {
+    EventId(xxhash_rust::xxh3::xxh3_64(format!("{event}/{market}").as_bytes()) >> 11)
 }
 
 fn count_winners(definition: &Definition) -> u32 {

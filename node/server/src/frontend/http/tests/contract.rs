@@ -170,6 +170,7 @@ pub(super) fn body(name: &str) -> Value {
         "set_discount" => json!({"discount_bp": 2_500}),
         "add_calendar_entry" => json!({"name": "Final", "start": 1_700_003_600_000_u64, "peak": {"commands": 9}}),
         "reopen_log" => json!({"epoch": 1}),
+        "dismiss_lost_withdrawal" => json!({"reference": "w-1"}),
         "report_backup" => json!({"restorable_at": 1_700_000_000_000_u64}),
         "resume" => json!({"stopped": crate::frontend::fake::backup::OLD_CLUSTER}),
         _ => json!({}),
@@ -220,7 +221,8 @@ async fn every_route_answers_as_the_document_says() {
             // The operator has no session or factors, and approves nothing.
             "log_out" | "approve" | "staff_set_password" | "ask_for_check" => 403,
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
-            "end_session" | "feed_heartbeat" => 400,
+            "end_session" | "feed_heartbeat" | "confirm_key" => 400,
+            "dismiss_news" | "dismiss_lost_withdrawal" => 404,
             // `case` comes before `open_case`.
             "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,
@@ -358,7 +360,7 @@ async fn winners_alone_make_a_whole_result() {
     };
     let served = served().await;
     ask(served.address, "POST", "/v1/markets/100000001/settle", OPERATOR_TOKEN, r#"{"winners":[2]}"#).await;
-    let Request::Settle { result, .. } = served.fake.last().request else { panic!() };
+    let Request::Settle { result, .. } = served.fake.last_write().request else { panic!() };
     let share = |numerator| WinFraction { numerator, denominator: 1 };
     assert_eq!(result, MarketResult::Fractions(vec![(RunnerId(1), share(0)), (RunnerId(2), share(1))]));
     let before = served.fake.asked();
@@ -428,7 +430,7 @@ async fn a_generated_account_number_is_unused() {
 }
 
 #[tokio::test]
-async fn health_and_metrics_need_no_token() {
+async fn health_and_metrics_need_no_token_but_business_figures_do() {
     let served = served().await;
     let get = async |path| send(served.address, &request("GET", path, None, "")).await;
     assert_eq!(get("/livez").await.status, 200);
@@ -436,7 +438,9 @@ async fn health_and_metrics_need_no_token() {
     served.fake.ready.store(false, std::sync::atomic::Ordering::Relaxed);
     let answer = get("/readyz").await;
     assert_eq!((answer.status, answer.body.as_str()), (503, "Two cells have no leader yet.\n"));
-    let figures = get("/metrics").await;
+    let public = get("/metrics").await.body;
+    assert!(public.contains("stakehold_leader{") && !public.contains("stakehold_owed"), "{public}");
+    let figures = ask(served.address, "GET", "/metrics", OPERATOR_TOKEN, "").await;
     for line in [
         "stakehold_leader{cell=\"3\"} 1",
         "stakehold_money_in_flight{cell=\"3\"} -20",

@@ -169,7 +169,7 @@ async fn anonymous_bodies_have_a_share_for_each_address_and_purpose() {
 }
 
 #[tokio::test]
-async fn debt_for_reads_blocks_only_that_accounts_reads() {
+async fn debt_for_reads_blocks_only_that_accounts_reads_and_none_blocks_a_cancel() {
     let served = served().await;
     served.api.limit_work(50);
     let (read, cancel) = (("GET", "/v1/markets/100000001"), ("DELETE", "/v1/markets/100000001/orders/1"));
@@ -189,7 +189,8 @@ async fn debt_for_reads_blocks_only_that_accounts_reads() {
     served.clock.passed_ms.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(status(ADA_TOKEN, read).await, 200);
     spend(ADA_TOKEN, false).await;
-    assert_eq!([status(ADA_TOKEN, read).await, status(ADA_TOKEN, cancel).await], [429, 429]);
+    assert_eq!([status(ADA_TOKEN, read).await, status(ADA_TOKEN, cancel).await], [429, 200]);
+    assert_eq!(status(ADA_TOKEN, ("POST", "/v1/accounts/7/heartbeat")).await, 429);
     spend(OPERATOR_TOKEN, false).await;
     assert_eq!(status(OPERATOR_TOKEN, read).await, 200);
 }

@@ -1,0 +1,72 @@
+//! A backup survives a second founding, and a restore pays nothing twice.
+
+use std::{fs, time::Duration};
+
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::support::{
+    eventually,
+    load::open_account,
+    site::Site,
+    store::{Store, failure, now_ms, success},
+};
+
+#[tokio::test]
+async fn a_cluster_that_is_founded_again_cannot_use_the_old_backup() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, mut site) = (Store::directory(directory.path()), Site::found(1).await);
+    open_account(&site.api(1), 1).await;
+    success(&mut store.shipper(&site, &["--once"]));
+    site.kill(1);
+    fs::remove_dir_all(site.path("n1/data")).unwrap();
+    site.launch(1);
+    success(&mut site.client(1, &["found", "--seeds", &site.api(1).url]));
+    site.until_ready(1).await;
+    assert!(failure(&mut store.shipper(&site, &["--once"])).contains("another cluster"));
+
+    let remote = Store {
+        url: "s3://backups/exchange".into(),
+        environment: vec![
+            ("AWS_ENDPOINT_URL", site.api(1).url),
+            ("AWS_ACCESS_KEY_ID", "a".into()),
+            ("AWS_SECRET_ACCESS_KEY", "b".into()),
+        ],
+    };
+    assert!(failure(&mut remote.shipper(&site, &["--once"])).contains("--unencrypted"));
+}
+
+#[tokio::test]
+async fn lost_withdrawals_hold_their_accounts_and_a_lost_accounts_exclusion_stays() {
+    let directory = tempfile::tempdir().unwrap();
+    let (store, site) = (Store::directory(directory.path()), Site::found(1).await);
+    let (api, withdrawal) = (site.api(1), |amount: u64| json!({"reference": "bank", "amount": amount}));
+    for account in [1, 2] {
+        open_account(&api, account).await;
+    }
+    success(&mut store.shipper(&site, &["--once"]));
+    sleep(Duration::from_millis(50)).await;
+    let at = now_ms().to_string();
+    sleep(Duration::from_millis(50)).await;
+    api.post("/v1/accounts/1/deposit", json!({"amount": 7})).await;
+    api.post("/v1/accounts/1/withdraw", withdrawal(1_000_000_007)).await;
+    api.post("/v1/accounts/2/withdraw", withdrawal(5)).await;
+    open_account(&api, 3).await;
+    api.post("/v1/accounts/3/exclusion", json!({"months": 12})).await;
+    success(&mut store.shipper(&site, &["--once"]));
+    drop(site);
+
+    let (site, report) = store.restore(1, &["--at", &at]).await;
+    let api = site.api(1);
+    assert_eq!(api.ctl_json(&["accounts", "lost-withdrawals"])["withdrawals"].as_array().unwrap().len(), 2);
+    api.post("/v1/accounts/1/withdraw", withdrawal(1_000_000_007)).await;
+    assert_eq!(api.get("/v1/accounts/1").await["owed"], 7);
+    api.post("/v1/cluster/resume", json!({"stopped": report["restored_from"]})).await;
+    let withdraw = async || api.code("POST", "/v1/accounts/2/withdraw", json!({"amount": 1})).await;
+    eventually("the account is held", async || withdraw().await == "WITHDRAWAL_HELD").await;
+    api.ctl_text(&["accounts", "dismiss-lost-withdrawal", "2", "--reference", "bank"]);
+    assert_eq!(withdraw().await, "OK");
+    api.post("/v1/accounts", json!({"account": 3, "name": "Again"})).await;
+    assert!(api.get("/v1/accounts/3/limits").await["exclusion"].is_object());
+    assert_eq!(api.get("/v1/audit").await["conserved"], true);
+}
