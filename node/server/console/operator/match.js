@@ -111,7 +111,7 @@ export function matchCard(signal, event) {
     view.refresh();
   }
   const view = resource(signal, () => get(`/matches/${event}`), (/** @type {Match} */ match) =>
-    (match.home || match.markets.length > 1) && card("The whole event",
+    (match.home || match.markets.length > 1) && card("The whole event", [
       h("p", "pad", scoreText(match) || (match.start ? `Starts ${dateTime(match.start)}` : "No start is set.")),
       may("runMarkets") && actions(match, done),
       table({
@@ -119,8 +119,9 @@ export function matchCard(signal, event) {
         columns: [
           ["Market", ({ market, name }) => link(name, `#/operator/markets/${market}`), "anywhere"],
           ["Status", statusBadge],
-          ["Note", (market) => note(market, done), "muted"],
+          ["Note", (market) => note(market, done)],
         ],
-      })), POLL_MS);
+      }),
+    ]), POLL_MS);
   return view.element;
 }
