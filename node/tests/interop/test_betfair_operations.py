@@ -166,6 +166,11 @@ def test_cleared_orders_and_the_statement_agree_with_the_balance(cluster, ada, b
     assert (cleared("bet_id"), cleared("bet_id", bet_status="VOIDED")) == ([], [(void,)])
     for market in won, lost:
         hook(cluster, "settle", market, winners=[1])
+
+    def paid_out():
+        assert all(cluster.get(f"/v1/markets/{market}").get("settled_at") for market in (won, lost))
+
+    eventually(paid_out)
     for is_final in False, True:
         if is_final:
             cluster.post(f"/v1/markets/{won}/finalise")

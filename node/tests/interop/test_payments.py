@@ -207,7 +207,8 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
     secrets.write_text(f"api_key = {API_KEY}\nwebhook_secret = {SECRETS[0]}\n")
     httpx.post(f"{provider}/_config/settings", json={"is_all_old": False}).raise_for_status()
     flags = ["--payments-stripe-url", provider, "--payments-stripe-secrets-file", secrets]
-    with serve_cluster([[*flags, "--payments-stripe-checkout", "true", "--site-url", "https://a.example"]]) as node:
+    flags += ["--payments-stripe-checkout", "true", "--site-url", "https://a.example", "--trusted-proxies", "127.0.0.1"]
+    with serve_cluster([flags]) as node:
         # The provider also has the deposits of the module's other cluster, which name its accounts.
         node.ids = itertools.count(8_000_000)
         paid, unpaid = Deposit(node), Deposit(node)
