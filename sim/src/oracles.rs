@@ -5,7 +5,7 @@
 //! cell, and everything once the cluster has quiesced.
 
 mod bets;
-mod facts;
+pub mod facts;
 mod i1_money;
 mod i2_cover;
 mod i2_means;

@@ -139,6 +139,7 @@ impl Cluster {
         }
         self.come_to_rest();
         for (account, cell, owner) in owners {
+            ensure!(self.world.books.cell(cell).open_cases() == 0, "Reference", "{cell} doubts what is certain");
             let is = self.world.books.cell(cell).protection(self.now, account).map(|view| view.exclusion.is_some());
             ensure!(
                 is == Some(excluded.contains(&owner)),

@@ -296,3 +296,17 @@ impl<'a> Facts<'a> {
         }
     }
 }
+
+/// The command without the cluster's defaults, which may change before a retry.
+pub fn as_asked(command: &Command) -> Command {
+    match command.clone() {
+        Command::CreateMarketWith { definition, options, reference, .. }
+        | Command::CreateFirmMarket { definition, options, reference, .. } => match options == Default::default() {
+            true => Command::CreateMarket { definition, reference },
+            false => {
+                Command::CreateMarketWith { definition, options, default_non_runners: Default::default(), reference }
+            }
+        },
+        other => other,
+    }
+}

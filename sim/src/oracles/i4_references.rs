@@ -18,7 +18,10 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::{Tally, Violation, ensure, facts::Facts};
+use super::{
+    Tally, Violation, ensure,
+    facts::{Facts, as_asked},
+};
 use crate::{
     books::Books,
     table::{Set, Table},
@@ -305,7 +308,7 @@ impl Answers {
             }
             return Ok(true);
         };
-        if first == command {
+        if as_asked(first) == as_asked(command) {
             *counts.entry("repeated").or_default() += 1;
             ensure!(verdict == answer, "I4", "{command:?} was answered {answer:?} and is now answered {verdict:?}");
         } else {

@@ -43,13 +43,14 @@ impl Cell {
             (self.protections.view(ctx.stamp, account, Default::default()), self.admin.people.accounts.get(&account));
         let bar = Bar {
             account,
+            mailbox: links.marks.iter().find(|(_, likeness)| *likeness == Likeness::Same).map(|(key, _)| *key),
             registered: registered(person),
             is_verified: self.admin.people.identity(account) == Identity::Verified,
             time_out_ends: view.time_out_ends.unwrap_or(0),
             exclusion: view.exclusion,
         };
-        for mark in links.marks.clone() {
-            self.inform(ctx, mark.0.cell(self.head.cells), Oversight::Link(LinkMessage::Spread(mark, bar)));
+        for (key, _) in links.marks.clone() {
+            self.inform(ctx, key.cell(self.head.cells), Oversight::Link(LinkMessage::Spread(key, bar)));
         }
     }
 
@@ -65,22 +66,23 @@ impl Cell {
                 }
             }
             LinkMessage::Announce(account) => self.announce_bar(ctx, account),
-            LinkMessage::Spread((key, likeness), bar) => {
+            LinkMessage::Spread(key, bar) => {
                 for other in listed(self, key).into_iter().filter(|other| *other != bar.account) {
-                    self.inform(
-                        ctx,
-                        self.wallet_cell(other),
-                        Oversight::Link(LinkMessage::Reach(other, likeness, bar)),
-                    );
+                    self.inform(ctx, self.wallet_cell(other), Oversight::Link(LinkMessage::Reach(other, bar)));
                 }
             }
             LinkMessage::Reach(account, ..) if self.wallets.get(account).is_none() => {}
-            LinkMessage::Reach(account, Likeness::Same, bar) => {
+            LinkMessage::Reach(account, bar) if self.is_same_person(account, bar) => {
                 let events = self.protections.share(account, bar.time_out_ends, bar.exclusion);
                 self.publish_protection(ctx, account, events);
             }
-            LinkMessage::Reach(account, _, bar) => self.doubt(ctx, account, bar),
+            LinkMessage::Reach(account, bar) => self.doubt(ctx, account, bar),
         }
+    }
+
+    fn is_same_person(&self, account: AccountId, bar: Bar) -> bool {
+        let own = self.admin.people.care.links.get(&account).zip(bar.mailbox);
+        own.is_some_and(|(links, mailbox)| links.marks.contains(&(mailbox, Likeness::Same)))
     }
 
     /// Anyone can register under another's name, so only a verified account stops an older one that is verified.

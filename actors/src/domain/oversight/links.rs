@@ -62,6 +62,8 @@ pub fn mailbox(address: &UserName) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bar {
     pub account: AccountId,
+    /// Its mark of [`Likeness::Same`], so that it does not matter which message reaches an account first.
+    pub mailbox: Option<NameKey>,
     pub registered: Stamp,
     pub is_verified: bool,
     pub time_out_ends: Stamp,
@@ -75,9 +77,9 @@ pub enum LinkMessage {
     /// For a barred account's cell: another account has one of its marks now.
     Announce(AccountId),
     /// For the mark's cell.
-    Spread(Mark, Bar),
+    Spread(NameKey, Bar),
     /// For the cell of an account that has the mark.
-    Reach(AccountId, Likeness, Bar),
+    Reach(AccountId, Bar),
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -169,7 +169,7 @@ fn the_annotated_file_sets_only_the_given_values() {
     let named = parse(&uncommented, &[]).unwrap();
     assert_eq!(named.ballot.uses.text("payments.staff_payouts"), "true");
     assert_eq!(
-        Config { ballot: config.ballot.clone(), ..named },
+        Config { ballot: config.ballot.clone(), named: config.named.clone(), ..named },
         Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, ..config }
     );
 }

@@ -15,13 +15,15 @@ use crate::support::{
 #[tokio::test]
 async fn a_cluster_that_is_founded_again_cannot_use_the_old_backup() {
     let directory = tempfile::tempdir().unwrap();
-    let (store, mut site) = (Store::directory(directory.path()), Site::found(1).await);
+    let (store, mut site) = (Store::directory(directory.path()), Site::found(3).await);
     open_account(&site.api(1), 1).await;
     success(&mut store.shipper(&site, &["--once"]));
-    site.kill(1);
-    fs::remove_dir_all(site.path("n1/data")).unwrap();
-    site.launch(1);
-    success(&mut site.client(1, &["found", "--seeds", &site.api(1).url]));
+    (1..=3).for_each(|node| site.kill(node));
+    for node in 1..=3 {
+        fs::remove_dir_all(site.path(format!("n{node}/data"))).unwrap();
+        site.launch(node);
+    }
+    success(&mut site.client(1, &["found", "--seeds", &[1, 2, 3].map(|node| site.api(node).url).join(",")]));
     site.until_ready(1).await;
     assert!(failure(&mut store.shipper(&site, &["--once"])).contains("another cluster"));
 

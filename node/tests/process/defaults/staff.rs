@@ -31,7 +31,8 @@ async fn a_clerks_payments_add_up_over_the_cells_and_the_operator_approves() {
     operator.post(&approve, json!({})).await;
     assert_eq!(operator.get("/v1/accounts/4").await["available"], 300_000);
     let other_fields = json!({"four_eyes": false, "payment_threshold": 5, "market_threshold": 5});
-    assert_eq!(operator.ok("PUT", "/v1/policy", other_fields).await["four_eyes_for_staff"], true);
+    operator.ok("PUT", "/v1/policy", other_fields).await;
+    assert_eq!(operator.get("/v1/policy").await["four_eyes_for_staff"], true);
 
     let house = operator.ctl_json(&["sportsbook", "terms", "--bankroll", "500"]);
     assert_eq!([&house["total_bankroll"], &house["terms"]["bankroll"]], [50_000, 12_500]);

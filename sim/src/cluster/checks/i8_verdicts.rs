@@ -104,7 +104,10 @@ impl Verdicts {
                 let key = (receipt.account, receipt.reference.clone());
                 self.wallets.entry(key).or_insert_with(|| receipt.clone());
             }
-            (Command::CreateMarket { reference, .. }, Verdict::MarketCreated(market)) => {
+            (
+                Command::CreateMarket { reference, .. } | Command::CreateMarketWith { reference, .. },
+                Verdict::MarketCreated(market),
+            ) => {
                 self.markets.entry(reference.clone()).or_insert(*market);
             }
             (Command::Finalise { market }, Verdict::Done) => {

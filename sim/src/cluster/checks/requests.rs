@@ -33,6 +33,7 @@ use super::{
     i6_calls::Calls,
     sportsbook,
 };
+use crate::oracles::facts::as_asked;
 use crate::{
     books::{Books, Entry},
     cluster::{provider::is_payer, seam::EPOCH_MS},
@@ -328,14 +329,9 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
 /// What a command says, without what the node that proposes it adds to it.
 pub fn words(command: &Command) -> Words {
     let mut command =
-        sportsbook::priced(command).map_or_else(|| command.clone(), |it| sportsbook::unpriced(&it.request));
-    match &mut command {
-        Command::Cancel { in_funding, .. } => *in_funding = false,
-        Command::CreateMarketWith { definition, options, reference, .. } if *options == Default::default() => {
-            command = Command::CreateMarket { definition: definition.clone(), reference: reference.clone() };
-        }
-        Command::CreateMarketWith { default_non_runners, .. } => *default_non_runners = Default::default(),
-        _ => {}
+        sportsbook::priced(command).map_or_else(|| as_asked(command), |it| sportsbook::unpriced(&it.request));
+    if let Command::Cancel { in_funding, .. } = &mut command {
+        *in_funding = false;
     }
     postcard::to_vec(&command).expect("plain data")
 }

@@ -28,7 +28,7 @@ use super::{
     sportsbook::Book,
     wallet::{MAX_BALANCE, Wallet},
 };
-use crate::table::Table;
+use crate::{oracles::facts::as_asked, table::Table};
 
 const MAX_ACCOUNT: u64 = (1 << 53) - 1;
 const MAX_NAME: usize = 128;
@@ -387,6 +387,9 @@ impl Cell {
                 if let Command::Admin(admin) = &by.command
                     && let AdminCommand::DismissNews { market } = **admin =>
             {
+                if market.cell() != Some(self.id.0) || self.format < KNOWN_OUTCOMES {
+                    return Err(Refusal::WrongState);
+                }
                 self.market(market)?.news.clear();
                 Ok(Verdict::Done)
             }
@@ -451,7 +454,11 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         let key = (account, reference.clone());
         if let Some((first, answer)) = self.calls.get(&key) {
-            return if first == command { Ok(answer.clone()) } else { Err(Refusal::ReferenceReused) };
+            return if as_asked(first) == as_asked(command) {
+                Ok(answer.clone())
+            } else {
+                Err(Refusal::ReferenceReused)
+            };
         }
         let verdict = first(self).unwrap_or_else(Verdict::Refused);
         if verdict != Verdict::Refused(Refusal::WithdrawalHeld) {

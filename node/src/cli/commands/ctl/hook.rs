@@ -20,6 +20,7 @@ use stakehold_actors::{
 use stakehold_raft::seam::Clock as _;
 
 use super::{Failure, Output, Session, markets::view, parse, show};
+use crate::protocol::json::new_market::BET_DELAY_S;
 use crate::{
     client::ClientError,
     protocol::{
@@ -111,7 +112,7 @@ async fn execute(session: &Session<'_>, HookArgs { verb, arguments }: &HookArgs)
         "void" => Request::Settle { market: target()?.0, result: MarketResult::Void, reference },
         "turn-inplay" => {
             let (market, change) = target()?;
-            let seconds = number("betDelay", change.bet_delay.or(Some(0.into())), parse::id)?;
+            let seconds = number("betDelay", change.bet_delay.or(Some(BET_DELAY_S.into())), parse::id)?;
             Request::TurnInPlay { market, bet_delay_s: seconds.try_into().unwrap_or(u16::MAX) }
         }
         "settle" => {

@@ -222,7 +222,9 @@ async fn every_route_answers_as_the_document_says() {
             "log_out" | "approve" | "staff_set_password" | "ask_for_check" => 403,
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
             "end_session" | "feed_heartbeat" | "confirm_key" => 400,
-            "dismiss_news" | "dismiss_lost_withdrawal" => 404,
+            "dismiss_lost_withdrawal" => 404,
+            // The fake keeps its market outside its cell.
+            "dismiss_news" => 409,
             // `case` comes before `open_case`.
             "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,

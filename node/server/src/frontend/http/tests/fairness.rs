@@ -190,7 +190,7 @@ async fn debt_for_reads_blocks_only_that_accounts_reads_and_none_blocks_a_cancel
     assert_eq!(status(ADA_TOKEN, read).await, 200);
     spend(ADA_TOKEN, false).await;
     assert_eq!([status(ADA_TOKEN, read).await, status(ADA_TOKEN, cancel).await], [429, 200]);
-    assert_eq!(status(ADA_TOKEN, ("POST", "/v1/accounts/7/heartbeat")).await, 429);
+    assert_eq!(status(ADA_TOKEN, ("POST", "/v1/heartbeat")).await, 429);
     spend(OPERATOR_TOKEN, false).await;
     assert_eq!(status(OPERATOR_TOKEN, read).await, 200);
 }
