@@ -296,5 +296,5 @@ fn a_payout_that_succeeds_after_its_return_is_taken_again_into_debt() {
     let read = rig.cell.payment_by_id(payout.id).unwrap().updated;
     rig.pay(PaymentCommand::Revise { id: payout.id, seen: seen(&payout, captured()), read }).unwrap();
     assert_eq!((rig.status(&payout), &rig.money()[..2]), (PaymentStatus::Paid, &[0, 3_000][..]));
-    assert_eq!(rig.cases(), [Rule::Payment]);
+    assert_eq!(rig.cases(), [Rule::Chargeback]);
 }

@@ -56,7 +56,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator staff", "service_keys cluster_settings"),
     ("operator admin", "add_service_key revoke_service_key"),
     ("operator trader", "feed_heartbeat"),
-    ("staff", "approve"),
+    ("operator staff", "approve"),
     (
         "operator trader",
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
@@ -221,6 +221,7 @@ async fn callers(exchange: &Exchange) -> Vec<(&'static str, Caller)> {
 #[tokio::test]
 async fn every_route_admits_exactly_its_roles_and_scopes() {
     let exchange = Exchange::start(1, &[("LIMITS_ACCOUNT_BURST", "1000000")]).await;
+    exchange.relax().await;
     let (public, mut routes): (Vec<&Route>, Vec<_>) = ROUTES.iter().partition(|route| route.access == Access::Public);
     assert_eq!(Vec::from_iter(public.iter().map(|route| route.name)).join(" "), PUBLIC);
     // These two end sessions, so they come last, and the one with a session goes first.

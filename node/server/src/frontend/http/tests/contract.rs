@@ -218,15 +218,15 @@ async fn every_route_answers_as_the_document_says() {
             "public_markets" | "register" | "confirm_registration" | "ask_for_recovery" => 404,
             "identity_webhook" => 401,
             "prepare_founding" | "commit_founding" | "log_in" | "present_factor" | "redeem_reset_code" => 401,
-            // The operator has no session or factors, and approves nothing.
-            "log_out" | "approve" | "staff_set_password" | "ask_for_check" => 403,
+            // The operator has no session or factors.
+            "log_out" | "staff_set_password" | "ask_for_check" => 403,
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
             "end_session" | "feed_heartbeat" | "confirm_key" => 400,
             "dismiss_lost_withdrawal" => 404,
             // The fake keeps its market outside its cell.
             "dismiss_news" => 409,
             // `case` comes before `open_case`.
-            "reject" | "case" | "revoke_service_key" => 404,
+            "approve" | "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,
             name if name.starts_with("dev_") => 404,
             _ => status,
