@@ -453,7 +453,9 @@ impl Refusal {
             Refusal::StartingPriceBinding => "An order at the starting price cannot be cancelled or changed.",
             Refusal::Reconciling => "The market is working out its starting prices; try again in a moment.",
             Refusal::NothingToCashOut => "There is nothing to cash out: no matched bets, or none that need a hedge.",
-            Refusal::ValueTooLow => "The cash-out is now worth less than the minimum that you named; get a new quote.",
+            Refusal::ValueTooLow => {
+                "The cash-out is worth less than your minimum, or else than the last prices suggest; get a quote and name its value."
+            }
             Refusal::ExposureWouldRise => "At the prices on offer, cashing out would raise your largest possible loss.",
             Refusal::CashOutTooLarge => {
                 "A cash-out cancels at most 1,000 orders, hedges 200 runners and takes 2,000 offers; cancel orders first, or choose a smaller share."

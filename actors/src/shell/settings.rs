@@ -90,16 +90,17 @@ impl Electorate {
         2 * self.ballots.len() > self.size
     }
 
-    /// The settings that follow `current`. One that it lacks gets the value that most nodes name, or else use.
+    /// The settings that follow `current`. One that it lacks gets the value that a majority names, or else the default.
     pub fn tally(&self, current: &InForce) -> InForce {
         let mut next = current.clone();
         let is_open = |name: &&str| !current.is_currency_fixed || ![CURRENCY, DECIMALS].contains(name);
         let choose = |name| match current.values.0.contains_key(name) {
             true => self.elected(name),
-            false => most_common(self.votes(name)).filter(|_| self.has_quorum()),
+            false => self.named_by_majority(name),
         };
         for name in self.names().filter(is_open) {
-            let default = || self.most_used(name).filter(|_| self.has_quorum() && !current.values.0.contains_key(name));
+            let default =
+                || self.default_of(name).filter(|_| self.has_quorum() && !current.values.0.contains_key(name));
             choose(name).or_else(default).into_iter().for_each(|value| next.values.set(name, value));
         }
         let is_new = next.values.text(CURRENCY) != current.values.text(CURRENCY);
@@ -144,12 +145,23 @@ impl Electorate {
         most_common(self.ballots.values().filter_map(|ballot| ballot.uses.0.get(name).map(String::as_str)))
     }
 
+    /// What the nodes without a vote use. If all have one, what most use.
+    fn default_of<'a>(&'a self, name: &'a str) -> Option<&'a str> {
+        let silent = self.ballots.values().filter(|ballot| ballot.vote(name).is_none());
+        most_common(silent.filter_map(|ballot| ballot.uses.0.get(name).map(String::as_str)))
+            .or_else(|| self.most_used(name))
+    }
+
+    fn named_by_majority<'a>(&'a self, name: &'a str) -> Option<&'a str> {
+        most_common(self.votes(name))
+            .filter(|value| 2 * self.votes(name).filter(|vote| vote == value).count() > self.size)
+    }
+
     /// The value that a majority names, unless a running node names another.
     fn elected<'a>(&'a self, name: &'a str) -> Option<&'a str> {
-        let value = most_common(self.votes(name))?;
+        let value = self.named_by_majority(name)?;
         let mut running = self.ballots.iter().filter(|(node, _)| !self.stopped.contains(node));
-        let is_unopposed = running.all(|(_, ballot)| ballot.vote(name).is_none_or(|own| own == value));
-        (is_unopposed && 2 * self.votes(name).filter(|vote| *vote == value).count() > self.size).then_some(value)
+        running.all(|(_, ballot)| ballot.vote(name).is_none_or(|own| own == value)).then_some(value)
     }
 }
 

@@ -3,7 +3,7 @@
 use stakehold_actors::domain::{
     command::{Command, Verdict},
     format,
-    listing::catalogue::Catalogue,
+    listing::catalogue::{Catalogue, MarketUpdate},
     oversight::admin::{Actor, AdminCommand},
     types::{EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Refusal, RunnerId, WinFraction},
 };
@@ -33,6 +33,8 @@ fn after_its_start_a_market_opens_only_in_play_also_if_an_older_format_suspended
             rig.market_with(MarketDefinition { start: Some(rig.now + 1), ..definition() }, Catalogue::default());
         rig.tick();
         rig.ok(Command::Raise { format: format::NEWEST });
+        let update = MarketUpdate { start: Some(None), ..MarketUpdate::default() }.into();
+        rig.ok(Command::UpdateMarket { market, update, reference: rig.reference() });
         assert_eq!(rig.run(Command::Open { market }), Verdict::Refused(Refusal::WrongState));
         rig.ok(Command::TurnInPlay { market, bet_delay_s: 5 });
         rig.ok(Command::Open { market });
@@ -64,5 +66,23 @@ fn a_result_shuts_the_markets_that_it_tells_about() {
         let (mut rig, markets) = race(format::NEWEST);
         rig.settle(markets[settled], result);
         assert_eq!(are_open(&rig, markets), open);
+    }
+}
+
+#[test]
+fn a_market_that_is_created_later_knows_the_non_runners_and_the_result() {
+    for (is_settled, winners) in [(false, 1), (true, 3)] {
+        let (mut rig, [win, ..]) = race(format::NEWEST);
+        if is_settled {
+            rig.settle(win, shares(&[1, 0, 0]))
+        } else {
+            rig.remove_third(win)
+        }
+        let definition = MarketDefinition { winners, ..definition() }.into();
+        let Verdict::MarketCreated(market) = rig.run(Command::CreateMarket { definition, reference: rig.reference() })
+        else {
+            panic!("no market")
+        };
+        assert_eq!(rig.run(Command::Open { market }), IS_SHUT);
     }
 }

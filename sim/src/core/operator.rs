@@ -36,7 +36,7 @@ impl Run {
             (_, 4) => Command::TurnInPlay { market, bet_delay_s: 1 },
             _ => Command::Open { market },
         };
-        if status == Some(MarketStatus::Suspended) && self.rng.percent(80) {
+        if status != Some(MarketStatus::Open) && self.rng.percent(80) {
             self.dismiss_news(market);
         }
         self.propose(cell, command);
@@ -45,7 +45,7 @@ impl Run {
         }
     }
 
-    fn dismiss_news(&mut self, market: MarketId) {
+    pub(super) fn dismiss_news(&mut self, market: MarketId) {
         let cell = CellId(market.cell().unwrap());
         if self.world.books.cell(cell).format() >= format::KNOWN_OUTCOMES {
             self.call(cell, by(Actor::Operator, Command::Admin(AdminCommand::DismissNews { market }.into())));
@@ -124,6 +124,9 @@ impl Run {
         };
         if let Verdict::MarketCreated(market) = self.call(cell, command) {
             self.markets.push(market);
+            if self.rng.percent(90) {
+                self.dismiss_news(market);
+            }
             // Some are not opened yet.
             if !self.exacting || !self.count.is_multiple_of(4) {
                 self.propose(cell, Command::Open { market });

@@ -337,11 +337,9 @@ impl Times {
         for (_, life) in
             self.lives.iter_mut().filter(|(other, life)| **other != id && life.definition.event == own.event)
         {
-            let mut shared = life
-                .definition
-                .runners
-                .iter()
-                .filter(|runner| own.runners.contains(runner) && !life.removed.contains(&runner.id));
+            let mut shared = life.definition.runners.iter().filter(|runner| {
+                own.runners.iter().any(|same| same.is_same(runner)) && !life.removed.contains(&runner.id)
+            });
             let is_live = matches!(life.status, MarketStatus::Open | MarketStatus::Suspended);
             if is_live && shared.any(|runner| is_known(&own, &life.definition, runner.id)) {
                 life.enter(MarketStatus::Suspended);

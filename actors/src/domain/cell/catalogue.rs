@@ -145,7 +145,7 @@ impl Cell {
         if let Some(start) = old_start {
             self.head.deadlines.clear(start, Deadline::Start(id));
         }
-        if new_start.is_none_or(|start| start > ctx.stamp) {
+        if new_start.map_or(self.format < format::KNOWN_OUTCOMES, |start| start > ctx.stamp) {
             self.set_missed_start(id, false);
         }
         if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {

@@ -115,6 +115,7 @@ impl Cell {
             self.head.deadlines.set(start, Deadline::Start(id));
         }
         self.derive_guards(id);
+        self.catch_up_on_news(id);
         self.record_market(ctx.stamp, id);
         Ok(id)
     }

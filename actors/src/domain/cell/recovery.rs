@@ -15,7 +15,7 @@ use super::{
 use crate::domain::{
     format,
     oversight::{
-        admin::{HOME, Safeguards, StaffId},
+        admin::{HOME, Policy, Safeguards, StaffId},
         login::Holder,
         person::Identity,
     },
@@ -101,9 +101,23 @@ impl Cell {
             // Refused if the restored state has too few admins to approve anything.
             let _ = self.set_policy(ctx, later.policy, None);
         }
-        if self.head.id == HOME && later.safeguards.binds_staff && !self.admin.safeguards.binds_staff {
-            let safeguards = Safeguards { binds_staff: true, is_inherited: false, ..self.admin.safeguards };
-            self.set_policy(ctx, self.admin.policy, Some(safeguards)).expect("the policy is in force");
+        let (own, rest_s) = (self.admin.policy, self.admin.policy.rest_s.max(later.policy.rest_s));
+        let policy = Policy {
+            payment_threshold: own.payment_threshold.min(later.policy.payment_threshold),
+            market_threshold: own.market_threshold.min(later.policy.market_threshold),
+            rest_s: if rest_s >= self.admin.payout_rest_s() { rest_s } else { own.rest_s },
+            ..own
+        };
+        let binds_staff = self.admin.safeguards.binds_staff || later.safeguards.binds_staff;
+        if self.head.id == HOME && (policy, binds_staff) != (own, self.admin.safeguards.binds_staff) {
+            let is_inherited = self.admin.safeguards.is_inherited && !binds_staff;
+            let safeguards = Safeguards { binds_staff, is_inherited, ..self.admin.safeguards };
+            self.set_policy(ctx, policy, Some(safeguards)).expect("each value has been in force");
+        }
+        for account in Vec::from_iter(self.accounts()) {
+            if let Some(cap) = latest.and_then(|cell| cell.wallets.get(account)?.cap) {
+                self.wallets.change(account, |wallet| wallet.cap = Some(wallet.cap.map_or(cap, |own| own.min(cap))));
+            }
         }
         self.admin.people.care.tighten_as_in(&later.people.care);
         for (&account, person) in later.people.accounts.iter() {

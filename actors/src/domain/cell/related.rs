@@ -39,13 +39,30 @@ impl Cell {
     pub(super) fn news_of_result(&self, id: MarketId, result: &MarketResult) -> Vec<(MarketId, News)> {
         let is_told = |own: &Market, other: &Market| match result {
             MarketResult::FinishingOrder(_) => shared_runners(own, other).next().is_some(),
-            MarketResult::Fractions(_) => {
-                other.definition().winners.max(1) != own.definition().winners.max(1)
-                    && shared_runners(own, other).next().is_some()
-            }
+            MarketResult::Fractions(_) => winners_tell(own, other),
             MarketResult::Void | MarketResult::Score(_) => false,
         };
         self.related(id, is_told).map(|other| (other, News::Result)).collect()
+    }
+
+    /// Tells a new market what the others of its event have revealed.
+    pub(super) fn catch_up_on_news(&mut self, id: MarketId) {
+        let Some(new) = self.market(id) else { return };
+        let mut known = Vec::new();
+        for earlier in
+            self.head.events.get(&new.definition().event).into_iter().flatten().filter_map(|id| self.market(*id))
+        {
+            let removed =
+                earlier.definition().runners.iter().filter(|runner| earlier.require_runner(runner.id).is_err());
+            let removed = removed.filter(|runner| new.definition().runners.iter().any(|same| same.is_same(runner)));
+            known.extend(removed.map(|runner| News::NonRunner(runner.id)));
+            let has_winners = matches!(earlier.result(), Some(MarketResult::Fractions(_)));
+            known.extend((has_winners && winners_tell(earlier, new)).then_some(News::Result));
+        }
+        if !known.is_empty() && self.format >= format::KNOWN_OUTCOMES {
+            known.dedup();
+            Arc::make_mut(&mut self.news).insert(id, known);
+        }
     }
 
     fn related(&self, id: MarketId, is_told: impl Fn(&Market, &Market) -> bool) -> impl Iterator<Item = MarketId> {
@@ -91,6 +108,10 @@ impl Cell {
     pub(super) fn require_no_news(&self, id: MarketId) -> Result<(), Refusal> {
         if self.news.contains_key(&id) { Err(Refusal::RelatedMarketChanged) } else { Ok(()) }
     }
+}
+
+fn winners_tell(own: &Market, other: &Market) -> bool {
+    other.definition().winners.max(1) != own.definition().winners.max(1) && shared_runners(own, other).next().is_some()
 }
 
 /// The runners that `other` still has, and that `own` lists under the same number and name.

@@ -102,16 +102,17 @@ impl Market {
     }
 
     /// The value if the hedges that `hedged` has were matched at the last traded prices, less a tenth of their stakes
-    /// there.
+    /// there. A starting price counts until there is another.
     fn least_fair_value(&self, hedged: &Self, account: u32, targets: &[Target]) -> Minor {
         let (before, mut fair) =
             (&self.accounts[account as usize].positions, hedged.accounts[account as usize].positions.clone());
         let mut stakes = Minor::ZERO;
         for &Target { runner, side, .. } in targets {
-            let Some(last) = self.runners[usize::from(runner)].last else { continue };
+            let auction = || self.actual_prices().get(&self.definition.runners[usize::from(runner)].id).copied();
+            let Some(last) = self.runners[usize::from(runner)].last.map(Tick::price).or_else(auction) else { continue };
             let (old, new) = (before.get(runner), fair.get_mut(runner));
             let pot = i128::from(((new.win - new.lose) - (old.win - old.lose)).0).abs();
-            let stake = Minor((100 * pot / i128::from(last.price())) as i64);
+            let stake = Minor((100 * pot / i128::from(last)) as i64);
             (new.win, new.lose) = (old.win, old.lose);
             new.fill(side, stake, Minor(pot as i64) - stake);
             stakes += stake;

@@ -51,11 +51,8 @@ fn the_currency_changes_with_its_decimals_until_there_is_money() {
     let nodes = electorate(3, &[yen, yen, yen]);
     assert_eq!(money(nodes.tally(&in_force(&[], false))), "JPY 0");
     assert_eq!(money(nodes.tally(&in_force(&[], true))), "GBP 2");
-    assert_eq!(
-        money(electorate(3, &[&[], yen]).tally(&InForce::default())),
-        "JPY 0",
-        "a founder's default has no vote"
-    );
+    assert_eq!(money(electorate(3, &[yen, yen]).tally(&InForce::default())), "JPY 0");
+    assert_eq!(money(electorate(3, &[yen, &[]]).tally(&InForce::default())), "GBP 2", "one founder is a minority");
     assert_eq!(electorate(3, &[yen]).tally(&InForce::default()), InForce::default(), "too few have been heard");
 }
 

@@ -400,3 +400,14 @@ fn without_a_minimum_it_loses_at_most_a_tenth_of_its_stake_against_the_last_pric
         assert_eq!(done.map(|done| done.value.0), value);
     }
 }
+
+#[test]
+fn a_starting_price_bounds_it_too() {
+    let mut table = Table::new();
+    table.bet(1, sp(1, Back, None, 10_000));
+    table.bet(2, sp(1, Lay, None, 20_000));
+    table.reconcile();
+    table.rig.ok(Command::Open { market: table.id });
+    table.bet(3, limit(1, Back, 100_000, 5_000));
+    table.assert_refused(CashOut { min_value: None, ..table.call(WHOLE_BP) }, Refusal::ValueTooLow);
+}

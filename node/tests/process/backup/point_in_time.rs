@@ -112,6 +112,7 @@ async fn a_restore_forgets_later_acts_but_not_their_ids_and_revocations() {
     let path = format!("/v1/markets/{market}/settle");
     assert_eq!(api.send("POST", &path, &settle).await.1["error"]["code"], "HELD", "the hold outlasts a restart");
     assert!(failure(&mut site.client(1, &["ctl", "cluster", "resume", "--stopped", "other"])).contains(&old));
+    api.ctl_text(&["accounts", "dismiss-lost-withdrawal", "3", "--reference", "late"]);
     success(&mut site.client(1, &["ctl", "cluster", "resume", "--stopped", &old]));
     api.ok("POST", &path, settle).await;
     assert_eq!(api.get(&format!("/v1/markets/{new_market}")).await["status"], "OPEN");

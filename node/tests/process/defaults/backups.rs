@@ -53,6 +53,8 @@ async fn lost_withdrawals_hold_their_accounts_and_a_lost_accounts_exclusion_stay
     api.post("/v1/accounts/1/deposit", json!({"amount": 7})).await;
     api.post("/v1/accounts/1/withdraw", withdrawal(1_000_000_007)).await;
     api.post("/v1/accounts/2/withdraw", withdrawal(5)).await;
+    api.ok("PUT", "/v1/accounts/2/cap", json!({"cap": 900})).await;
+    api.ctl_text(&["policy", "set", "--payment-threshold", "1.00"]);
     open_account(&api, 3).await;
     api.post("/v1/accounts/3/exclusion", json!({"months": 12})).await;
     success(&mut store.shipper(&site, &["--once"]));
@@ -63,7 +65,13 @@ async fn lost_withdrawals_hold_their_accounts_and_a_lost_accounts_exclusion_stay
     assert_eq!(api.ctl_json(&["accounts", "lost-withdrawals"])["withdrawals"].as_array().unwrap().len(), 2);
     api.post("/v1/accounts/1/withdraw", withdrawal(1_000_000_007)).await;
     assert_eq!(api.get("/v1/accounts/1").await["owed"], 7);
-    api.post("/v1/cluster/resume", json!({"stopped": report["restored_from"]})).await;
+    let resume = |force| json!({"stopped": report["restored_from"], "force": force});
+    assert_eq!(api.code("POST", "/v1/cluster/resume", resume(false)).await, "PAYMENTS_NOT_RECONCILED");
+    api.post("/v1/cluster/resume", resume(true)).await;
+    assert_eq!(
+        [&api.get("/v1/accounts/2").await["cap"], &api.get("/v1/policy").await["payment_threshold"]],
+        [900, 100]
+    );
     let withdraw = async || api.code("POST", "/v1/accounts/2/withdraw", json!({"amount": 1})).await;
     eventually("the account is held", async || withdraw().await == "WITHDRAWAL_HELD").await;
     api.ctl_text(&["accounts", "dismiss-lost-withdrawal", "2", "--reference", "bank"]);

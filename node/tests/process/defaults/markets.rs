@@ -16,6 +16,16 @@ async fn one_call_removes_a_runner_from_a_race_and_one_settles_it() {
         assert_eq!(market["bet_delay_s"], 5);
         ids.push(market["market"].to_string());
     }
+    let create = async |delay: Value| {
+        let mut body =
+            json!({"event": 2, "name": "Race", "runners": runners, "reference": "old", "bet_delay_s": delay});
+        body.as_object_mut().unwrap().retain(|_, value| !value.is_null());
+        api.code("POST", "/v1/markets", body).await
+    };
+    assert_eq!(
+        [create(json!(0)).await, create(Value::Null).await, create(json!(5)).await],
+        ["OK", "OK", "REFERENCE_REUSED"]
+    );
     let (win, place) = (ids[0].as_str(), ids[1].as_str());
     let open = async |id: &str| api.code("POST", &format!("/v1/markets/{id}/open"), json!({})).await;
     assert_eq!([open(win).await, open(place).await], ["OK"; 2]);

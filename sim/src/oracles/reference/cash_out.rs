@@ -108,7 +108,9 @@ impl Market {
     /// The value if each hedge in `after` had matched its pot at the last traded price, less a tenth of those stakes.
     fn fair_bound(&self, after: &Market, account: AccountId) -> Minor {
         let (mut fair, mut stakes) = (after.clone(), 0);
-        for (runner, last) in &self.last {
+        let mut prices = self.auctions.published();
+        prices.extend(&self.last);
+        for (runner, last) in &prices {
             let ((win, lose), hedged) = (self.position(account, *runner), after.position(account, *runner));
             let pot = (hedged.0 - hedged.1) - (win - lose);
             let stake = (100 * i128::from(pot) / i128::from(*last)) as i64;

@@ -8,6 +8,7 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::ids::kind;
 
+use super::cell::KNOWN_OUTCOMES;
 use super::{
     batch::{ORDERS_MAX, further_keys},
     cell::{CATALOGUE, Cell, Due, Told},
@@ -43,7 +44,7 @@ impl Cell {
         }
         if let Some(start) = update.start {
             let is_past = start.is_some_and(|start| start <= self.stamp);
-            self.market(id)?.missed_start &= is_past;
+            self.market(id)?.missed_start &= is_past || start.is_none() && self.format >= KNOWN_OUTCOMES;
             if is_past && self.due.iter().any(|(_, due)| *due == Due::Start(id)) {
                 self.start(id);
             }

@@ -617,6 +617,7 @@ impl Cell {
         self.markets
             .insert(id, Market { non_runners, catalogue, market_version, is_scaled, ..Market::new(id, d.clone()) });
         self.events.entry(d.event).or_default().push(id);
+        self.inherit_news(id);
         if let Some(start) = d.start.filter(|start| *start > self.stamp) {
             self.due.insert((start, Due::Start(id)));
         }

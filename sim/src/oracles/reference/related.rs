@@ -43,6 +43,22 @@ impl Cell {
         });
     }
 
+    /// A new market learns of the event's earlier non-runners and winners.
+    pub(super) fn inherit_news(&mut self, id: MarketId) {
+        let (new, mut news) = (&self.markets[&id], Vec::new());
+        for earlier in self.events[&new.definition.event].iter().map(|other| &self.markets[other]) {
+            let has_winners = matches!(earlier.result, Some(MarketResult::Fractions(_)));
+            for runner in new.live.iter().filter(|runner| new.still_shares(earlier, **runner)) {
+                news.extend((!earlier.live.contains(runner)).then_some(Some(*runner)));
+                news.extend(
+                    (has_winners && earlier.definition.winners.max(1) != new.definition.winners.max(1)).then_some(None),
+                );
+            }
+        }
+        news.retain(|_| self.format >= KNOWN_OUTCOMES);
+        self.markets.entry(id).and_modify(|market| market.news = news);
+    }
+
     fn spread(&mut self, id: MarketId, news: Option<RunnerId>, concerns: impl Fn(&Market, &Market) -> bool) {
         let own = &self.markets[&id];
         let mut others = self.events[&own.definition.event].clone();

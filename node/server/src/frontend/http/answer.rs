@@ -184,8 +184,14 @@ impl Api {
             Act::Call(read) => {
                 let mut request = read(&mut input)?;
                 idempotency::apply(headers, &input, &mut request)?;
-                call::reply(authenticated(context.as_mut())?, route.answer, request, input.single, identity.as_str())
-                    .await?
+                let (context, earlier) =
+                    (authenticated(context.as_mut())?, idempotency::as_stored_earlier(&input, &request));
+                match (call::reply(context, route.answer, request, input.single, identity.as_str()).await, earlier) {
+                    (Err(problem), Some(earlier)) if problem.code == "REFERENCE_REUSED" => {
+                        Box::pin(call::reply(context, route.answer, *earlier, false, identity.as_str())).await?
+                    }
+                    (reply, _) => reply?,
+                }
             }
             Act::Special(special) => {
                 // Without the lease, a write fails before any of its preparatory reads.

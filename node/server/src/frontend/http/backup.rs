@@ -54,6 +54,16 @@ pub(super) async fn serve(api: &Api, route: BackupRoute, input: &Input<'_>) -> R
 
 /// Reconciles first, since the old cluster may have paid more before it was stopped.
 async fn resume(api: &Api, force: bool) -> Result<(), Problem> {
+    // A hold does not keep a customer from losing that money to an accomplice.
+    let lost = if force { Vec::new() } else { api.lost_withdrawals().await?.0 };
+    if !lost.is_empty() {
+        let message = format!(
+            "The restore has lost withdrawals, whose money is back in the wallets. Book or dismiss each; \
+             `stakehold ctl accounts lost-withdrawals` lists {}.",
+            lost.len()
+        );
+        return Err(Problem::new(StatusCode::CONFLICT, "PAYMENTS_NOT_RECONCILED", message));
+    }
     let run = match api.payments().filter(|_| !force) {
         Some(payments) => Some(payments.reconcile(RECONCILE_DAYS).await),
         None => None,

@@ -49,3 +49,13 @@ fn parse(value: &HeaderValue) -> Result<Reference, String> {
     let text = String::from_utf8_lossy(value.as_bytes());
     Reference::new(serde_json::from_str::<String>(&text).as_deref().unwrap_or(&text))
 }
+
+/// A market without a `bet_delay_s` was stored with 0 before format 13, and a retry must still find it.
+pub(super) fn as_stored_earlier(input: &Input<'_>, request: &Request) -> Option<Box<Request>> {
+    let is_creation = matches!(request, Request::CreateMarket { .. } | Request::CreateMarketWith { .. });
+    let mut earlier = is_creation.then(|| Box::new(request.clone()))?;
+    if let Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } = &mut *earlier {
+        definition.bet_delay_s = 0;
+    }
+    input.json::<serde_json::Value>().ok()?["bet_delay_s"].is_null().then_some(earlier)
+}

@@ -42,6 +42,16 @@ pub(crate) struct IssuedCode {
 pub(crate) type Gathered<T> = (Vec<T>, bool);
 
 impl Api {
+    /// By account.
+    pub(in crate::frontend) async fn lost_withdrawals(
+        &self,
+    ) -> Result<Gathered<(AccountId, Reference, Minor)>, CallError> {
+        let items = |outcome| if let AdminOutcome::LostWithdrawals(all) = outcome { all } else { Vec::new() };
+        let (mut all, is_complete) = self.gather(AdminQuery::LostWithdrawals, items).await?;
+        all.sort_by_key(|(account, ..)| *account);
+        Ok((all, is_complete))
+    }
+
     pub(super) async fn read_admin(&self, cell: CellId, query: AdminQuery) -> Result<AdminOutcome, ApiError> {
         self.backend.admin(AdminRequest::Read(cell, query)).await
     }
@@ -140,13 +150,9 @@ impl RequestContext<'_> {
         }
     }
 
-    /// By account.
     pub async fn lost_withdrawals(&self) -> Result<Gathered<(AccountId, Reference, Minor)>, CallError> {
         self.require_role(ACCOUNT_READERS)?;
-        let items = |outcome| if let AdminOutcome::LostWithdrawals(all) = outcome { all } else { Vec::new() };
-        let (mut all, is_complete) = self.api.gather(AdminQuery::LostWithdrawals, items).await?;
-        all.sort_by_key(|(account, ..)| *account);
-        Ok((all, is_complete))
+        self.api.lost_withdrawals().await
     }
 
     /// Newest first. Staff see those that their roles can decide, and the readers of acts see all.
