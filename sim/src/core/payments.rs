@@ -67,7 +67,7 @@ impl Run {
                 self.now += self.rng.below(30) * HOUR_MS;
             }
             742..830 => self.pay_as_staff(),
-            830..870 => self.read_deposit(),
+            830..870 => self.read_payment(),
             870..910 => self.fetch_revision(),
             910..930 => self.adopt_payment(),
             _ => {}
@@ -116,11 +116,14 @@ impl Run {
         self.pay(PaymentCommand::ByStaff { account: id.account, payment: number, actor, step });
     }
 
-    fn read_deposit(&mut self) {
+    fn read_payment(&mut self) {
         let mut payments = self.payments();
-        payments.retain(|payment| payment.refunded.is_positive() || payment.disputed.is_positive());
+        payments.retain(|payment| match payment.flow {
+            Flow::Deposit => payment.refunded.is_positive() || payment.disputed.is_positive(),
+            Flow::Withdrawal => matches!(payment.status, PaymentStatus::Paid | PaymentStatus::Returned),
+        });
         let Some(read) = self.any(&payments) else { return };
-        if self.has_safeguards(read.id.account) && self.rng.percent(50) {
+        if read.flow == Flow::Deposit && self.has_safeguards(read.id.account) && self.rng.percent(50) {
             let fail = |record: &mut Record| record.refunded = Minor(record.refunded.0 / 2);
             self.outside.books.change(self.now, &read.id.to_string(), fail);
             self.count("refund failed");
@@ -205,7 +208,7 @@ impl Run {
             Step::Cancel => books.end(self.now, &reference, Status::Failed),
             Step::Fetch | Step::Send | Step::Abandon => books.get(&reference).cloned(),
         };
-        if step == Step::Create && payment.flow == Flow::Withdrawal && self.rng.percent(50) {
+        if step == Step::Create && payment.flow == Flow::Withdrawal && self.rng.percent(70) {
             books.end(self.now, &reference, Status::Succeeded);
             return self.count("paid and timed out");
         }

@@ -123,7 +123,8 @@ impl Market {
     /// The market after a cash-out, with the margins as they were, and the answer.
     fn cashed_out(&self, call: &CashOut, with: With) -> Result<(Market, CashedOut), Refusal> {
         self.takes_orders()?;
-        let (account, needed, mut copy) = (call.account, self.hedges_needed(call), self.clone());
+        let (account, needed, mut copy) =
+            (call.account, self.hedges_needed(call), Market { now: with.stamp, ..self.clone() });
         if needed.is_empty() {
             return Err(Refusal::NothingToCashOut);
         }

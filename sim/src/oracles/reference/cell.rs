@@ -132,6 +132,8 @@ pub struct Cell {
     pub(super) unplayed: BTreeMap<AccountId, i64>,
     /// Until when a chargeback holds an account's withdrawals.
     pub(super) holds: BTreeMap<AccountId, Stamp>,
+    /// What results have paid, and until when it rests.
+    pub(super) resting: BTreeMap<AccountId, Vec<(Stamp, i64)>>,
     pub markets: BTreeMap<MarketId, Market>,
     created: u64,
     pub(super) placed: u64,
@@ -183,6 +185,7 @@ impl Cell {
             payments: vec![],
             unplayed: BTreeMap::new(),
             holds: BTreeMap::new(),
+            resting: BTreeMap::new(),
             markets: BTreeMap::new(),
             created: 0,
             placed: 0,
@@ -761,6 +764,9 @@ impl Cell {
         let stamp = self.stamp;
         if kind == CreditKind::Settlement {
             self.played(account, left, amount);
+        }
+        if matches!(kind, CreditKind::Settlement | CreditKind::Correction) {
+            self.rest(account, amount);
         }
         let mut recovered = 0;
         if let Some(rest) = self.debts.written_off.get_mut(&(account, market)).filter(|_| kind != CreditKind::Return) {

@@ -28,6 +28,7 @@ const PAYMENTS: u16 = 11;
 /// From this one on, staff pay withdrawals, deposits are revised, and unplayed ones are counted.
 const SAFEGUARDS: u16 = 12;
 const HOUR_MS: u64 = 3_600_000;
+const REST_MS: u64 = 120_000;
 
 #[derive(Clone, Debug)]
 pub(super) struct Payment {
@@ -180,6 +181,13 @@ impl Cell {
         self.unplayed.entry(account).and_modify(|unplayed| *unplayed = (*unplayed - played).max(0));
     }
 
+    /// What a result pays cannot be paid out for two minutes, rounded up to a whole second.
+    pub(super) fn rest(&mut self, account: AccountId, amount: i64) {
+        if self.format >= KNOWN_OUTCOMES && amount > 0 {
+            self.resting.entry(account).or_default().push(((self.stamp + REST_MS).next_multiple_of(1_000), amount));
+        }
+    }
+
     pub(super) fn money_left(&mut self, account: AccountId) {
         let unpaid =
             self.payments.iter().filter(|payment| payment.call.id.account == account && !payment.is_finished());
@@ -227,6 +235,10 @@ impl Cell {
                 self.require_no_hold(account)?;
                 if amount > available {
                     return Err(Refusal::InsufficientFunds);
+                }
+                let resting = self.resting.get(&account).into_iter().flatten().filter(|(until, _)| now < *until);
+                if amount > available - resting.map(|(_, paid)| paid).sum::<i64>() {
+                    return Err(Refusal::WithdrawalHeld);
                 }
             }
         }

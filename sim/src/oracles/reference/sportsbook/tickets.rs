@@ -379,8 +379,10 @@ impl Cell {
                 self.book.result += slip.ticket.stake.0;
                 self.move_money(&slip.ticket, "settle", paid);
                 self.played(slip.ticket.account, slip.ticket.stake.0, paid.0);
+                self.rest(slip.ticket.account, paid.0);
             } else if change.is_positive() {
                 self.move_money(&slip.ticket, "correct", change);
+                self.rest(slip.ticket.account, change.0);
             } else if change.is_negative() {
                 self.move_money(&slip.ticket, "collect", -change);
             }
