@@ -454,7 +454,7 @@ impl Refusal {
             Refusal::Reconciling => "The market is working out its starting prices; try again in a moment.",
             Refusal::NothingToCashOut => "There is nothing to cash out: no matched bets, or none that need a hedge.",
             Refusal::ValueTooLow => {
-                "The cash-out is worth less than your minimum, or else than the last prices suggest; get a quote and name its value."
+                "The cash-out is worth less than the minimum, which by default follows the last prices; name a new quote's value."
             }
             Refusal::ExposureWouldRise => "At the prices on offer, cashing out would raise your largest possible loss.",
             Refusal::CashOutTooLarge => {

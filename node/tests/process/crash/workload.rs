@@ -238,9 +238,11 @@ impl Workload {
     }
 
     async fn open_market(&self, rng: &mut Rng, event: EventId) -> MarketId {
-        let definition =
-            MarketDefinition::win(event, &format!("event {event}"), (1..=RUNNERS).map(|n| (n, format!("runner {n}"))));
-        let create = Request::CreateMarket { definition: Box::new(definition), reference: self.fresh("market") };
+        // With the same runners, a market would stay shut after a removal in its predecessor.
+        let reference = self.fresh("market");
+        let runners = (1..=RUNNERS).map(|n| (n, format!("runner {n} of {reference}")));
+        let definition = Box::new(MarketDefinition::win(event, &format!("event {event}"), runners));
+        let create = Request::CreateMarket { definition, reference };
         let market = match self.operate(rng, &create).await {
             Some(Ok(Response::Market(view))) => view.summary.market,
             other => panic!("no market could be made: {other:?}"),
