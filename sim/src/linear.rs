@@ -20,17 +20,16 @@ mod wallet;
 
 use std::collections::BTreeMap;
 
+use attempts::{Joined, joined, without_other_markets_refusals};
+use market::Market;
+use search::{Unexplained, search};
 use stakehold_actors::domain::{
     command::OrderKey,
     types::{AccountId, MarketId, MarketStatus, Minor, Reference, Refusal},
 };
+use wallet::Wallet;
 
 use crate::oracles::Violation;
-
-use attempts::{Joined, joined, without_other_markets_refusals};
-use market::Market;
-use search::{Unexplained, search};
-use wallet::Wallet;
 
 /// What is checked on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

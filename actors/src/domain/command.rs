@@ -7,10 +7,6 @@
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
-use super::oversight::{
-    admin::{Claim, Safeguards},
-    links::LinkMessage,
-};
 use super::{
     listing::{
         catalogue::{MarketState, MarketUpdate},
@@ -29,10 +25,11 @@ use super::{
         order_details::OrderRefs,
     },
     oversight::{
-        admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
+        admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Claim, Decision, Policy, Safeguards, Standing},
         cases::{Case, Finding},
         corrections::{Correction, CorrectionMessage},
         ledger_log::SaltSecret,
+        links::LinkMessage,
         login::{LoginCommand, LoginOutcome},
         protection::ProtectionChange,
     },

@@ -2,8 +2,8 @@
 //! sender did.
 
 use stakehold_actors::domain::{
-    command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message},
-    oversight::admin::{Policy, Standing},
+    command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message, Oversight},
+    oversight::admin::{Policy, Safeguards, Standing},
     sportsbook::BookMessage,
     types::{AccountId, Minor, Refusal},
 };
@@ -14,7 +14,6 @@ use crate::golden::{
     place, replace,
     sportsbook::TERMS,
 };
-use stakehold_actors::domain::{command::Oversight, oversight::admin::Safeguards};
 
 #[test]
 fn message_encoding_is_stable() {

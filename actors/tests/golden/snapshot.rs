@@ -9,6 +9,7 @@ use stakehold_actors::{
         cell::Cell,
         command::{Command, Effect, Fund, Instruction, Verdict},
         format,
+        oversight::admin::{Actor, AdminCommand, Attributed},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Refusal,
             RunnerId, Side, WinFraction,
@@ -23,7 +24,6 @@ use stakehold_raft::{
 };
 
 use crate::golden::{commands::definition, lines::check, reference};
-use stakehold_actors::domain::oversight::admin::{Actor, AdminCommand, Attributed};
 
 type Node = WithMeta<Cell>;
 type Items = Vec<Item<MetaOr<MetaCommand, Command>>>;

@@ -17,8 +17,7 @@ use stakehold_actors::{api::Request, domain::types::AccountId};
 use stakehold_tools::tools::{fake_provider::FakeProvider, harness::Cluster};
 use tokio::time::{sleep, timeout};
 
-use crate::support::client::Caller;
-use crate::support::{metrics, program};
+use crate::support::{client::Caller, metrics, program};
 
 const LIVENESS: Duration = Duration::from_secs(40);
 /// The labels that Prometheus adds to each series, and the bucket label of histograms.

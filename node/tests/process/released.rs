@@ -7,8 +7,7 @@ use serde_json::{Value, json};
 use stakehold_actors::domain::format;
 use tempfile::TempDir;
 
-use crate::support::store::failure;
-use crate::support::{PROGRAM, client::Caller, eventually, metrics, site::Site};
+use crate::support::{PROGRAM, client::Caller, eventually, metrics, site::Site, store::failure};
 
 /// The cluster's directory, and the answers that the release gave.
 fn unpack(name: &str) -> (TempDir, Value) {

@@ -6,17 +6,15 @@ use stakehold_actors::{
         command::{Command, Verdict},
         format,
         listing::options::{MarketOptions, NonRunners},
-        types::{MarketDefinition, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId, WinFraction},
+        oversight::admin::{Actor, AdminCommand},
+        types::{
+            MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId, WinFraction,
+        },
     },
 };
 use stakehold_raft::{CellId, ids::kind};
 
-use super::approvals::by;
-use super::{Intent, LIVE_MARKETS, Run};
-use stakehold_actors::domain::{
-    oversight::admin::{Actor, AdminCommand},
-    types::MarketId,
-};
+use super::{Intent, LIVE_MARKETS, Run, approvals::by};
 
 /// The highest stake where operators are exacting.
 pub(super) const MOST: Minor = Minor(250);

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use stakehold_raft::CellId;
+
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Message, Oversight},
@@ -17,7 +19,6 @@ use crate::domain::{
     },
     types::{AccountId, Minor, Refusal},
 };
-use stakehold_raft::CellId;
 
 /// The four-eyes policy can be turned on only with this many admins.
 const ADMINS_MIN: usize = 2;

@@ -47,8 +47,7 @@
 use std::{iter, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_raft::plain::ReadError;
-use stakehold_raft::{history::History, limit, machine::Chunks, plain};
+use stakehold_raft::{history::History, limit, machine::Chunks, plain, plain::ReadError};
 
 use super::{
     Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, filing::FilingState, journal::Recorder,

@@ -11,8 +11,7 @@
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::machine::Stamp;
-use stakehold_raft::plain::ReadError;
+use stakehold_raft::{machine::Stamp, plain::ReadError};
 
 use super::{
     links::{Links, Mark},

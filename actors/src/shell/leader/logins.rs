@@ -2,8 +2,8 @@
 
 use stakehold_raft::{CellId, Cells};
 
-use super::Leaders;
 use super::{
+    Leaders,
     admin::COMMON_ACTOR,
     cell::CellLeader,
     direct::{Direct, Repeat},

@@ -17,13 +17,13 @@ use super::{
     order::CallContext,
     payments, reply, sportsbook, verdicts,
 };
-use crate::domain::matches::MatchAction;
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
         format::{CATALOGUE, LINES, MARKET_SAFEGUARDS, MATCHES},
         listing::options::MarketOptions,
+        matches::MatchAction,
         ordering::{batch::Batch, delay::DelayRules},
         types::{AccountId, EventId, MarketId, MarketResult, Refusal},
     },

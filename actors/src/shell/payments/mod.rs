@@ -18,10 +18,10 @@ pub use self::{
     reconcile::Report,
 };
 use super::exchange::Exchange;
-use crate::domain::format::{PAID_ONCE, PAYMENT_SAFEGUARDS};
 use crate::{
     api::ApiError,
     domain::{
+        format::{PAID_ONCE, PAYMENT_SAFEGUARDS},
         money::{
             decimals::Decimals,
             payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider},

@@ -2,7 +2,9 @@
 
 use rand::{prelude::*, rngs::StdRng};
 use stakehold_actors::domain::{
-    ordering::cash_out::{CANCELS_MAX, CashOut, CashOutRecord, CashedOut, FILLS_MAX, HEDGES_MAX, Quote, WHOLE_BP},
+    ordering::cash_out::{
+        ANY_VALUE, CANCELS_MAX, CashOut, CashOutRecord, CashedOut, FILLS_MAX, HEDGES_MAX, Quote, WHOLE_BP,
+    },
     oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
     retries::references::Key,
     trading::ladder::Tick,
@@ -10,7 +12,6 @@ use stakehold_actors::domain::{
 };
 
 use super::*;
-use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
 
 const OWNER: AccountId = AccountId(1);
 

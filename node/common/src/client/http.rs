@@ -18,6 +18,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use rustls_pki_types::ServerName;
 use serde::{Serialize, de::DeserializeOwned};
+use serde_json::Value;
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
@@ -39,13 +40,10 @@ use super::{
     target::checked_token,
     tls,
 };
-use crate::protocol::json::markets::Market;
-use crate::sys::cleartext;
 use crate::{
-    protocol::json::{Empty, accounts, acts::REASON, books, cluster, payments::ClusterCurrency},
-    sys::text::trim,
+    protocol::json::{Empty, accounts, acts::REASON, books, cluster, markets::Market, payments::ClusterCurrency},
+    sys::{cleartext, text::trim},
 };
-use serde_json::Value;
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);

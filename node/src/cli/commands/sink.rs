@@ -12,12 +12,11 @@ use clap::{Args, Subcommand, ValueEnum};
 use rskafka::client::{Credentials, SaslConfig};
 use tracing::level_filters::LevelFilter;
 
-use crate::sys::cleartext;
 use crate::{
     client::{Target, target::data_dir, tls},
     config::{Log, LogFormat, is_host_port},
     server::logging,
-    sys::{signals, text},
+    sys::{cleartext, signals, text},
     tools::kafka::{self, Destination, SinkError},
 };
 

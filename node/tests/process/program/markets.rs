@@ -118,8 +118,9 @@ async fn only_an_uncovered_market_leaves_a_debt_and_the_audit_warns_of_it() {
         |line: &str| serde_json::from_str::<serde_json::Value>(&ctl(&cluster, &format!("--json {line}"))).unwrap();
     for (policy, first, owes) in [("covered", 1, false), ("uncovered", 3, true)] {
         let (backer, layer) = (account(client, first).await, account(client, first + 1).await);
-        let created =
-            json(&format!("markets create --event {first} --name race --runner a --runner b --runner c --open --non-runners {policy}"));
+        let created = json(&format!(
+            "markets create --event {first} --name race --runner a --runner b --runner c --open --non-runners {policy}"
+        ));
         assert_eq!(created["non_runners"], policy.to_uppercase());
         let market = &created["market"];
         for runner in 1..=3 {

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::client::Caller;
 use http_body_util::BodyExt as _;
 use serde_json::json;
 use tokio::time::timeout;
+
+use super::client::Caller;
 
 const LIVENESS: Duration = Duration::from_secs(40);
 

@@ -33,11 +33,10 @@ use super::{
     i6_calls::Calls,
     sportsbook,
 };
-use crate::oracles::facts::as_asked;
 use crate::{
     books::{Books, Entry},
     cluster::{provider::is_payer, seam::EPOCH_MS},
-    oracles::Violation,
+    oracles::{Violation, facts::as_asked},
     table::Table,
 };
 

@@ -8,10 +8,9 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::ids::kind;
 
-use super::cell::KNOWN_OUTCOMES;
 use super::{
     batch::{ORDERS_MAX, further_keys},
-    cell::{CATALOGUE, Cell, Due, Told},
+    cell::{CATALOGUE, Cell, Due, KNOWN_OUTCOMES, Told},
     market::Market,
 };
 

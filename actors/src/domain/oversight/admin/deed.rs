@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{AdminCommand, Policy, StaffId};
-use super::{PAYOUT_REST_S, Safeguards};
+use super::{AdminCommand, PAYOUT_REST_S, Policy, Safeguards, StaffId};
 use crate::domain::{
     command::Command,
     format,

@@ -23,13 +23,13 @@ mod state;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
-pub use self::service_keys::{SERVICE_KEYS_MAX, ServiceKey};
 pub use self::{
     act::{ACTS_KEPT, Act, ActKey, ActOutcome, ActQuery, REASON_CHARS_MAX, validate_reason},
     approval::{APPROVAL_MS, Approval, ApprovalId, Policy, UNOPPOSED_MS},
     deed::Deed,
     restrictions::{Direction, HOLD_MS, Standing},
     safeguards::{Allowance, Claim, PAYOUT_REST_S, Safeguards},
+    service_keys::{SERVICE_KEYS_MAX, ServiceKey},
     solo::Movement,
     staff::{Actor, Role, Roles, STAFF_MAX, Staff, StaffId},
 };

@@ -1,9 +1,10 @@
 //! The state of the backup, and the hold after a restore.
 
-use super::named;
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::types::{AccountId, Minor, Reference};
 use utoipa::ToSchema;
+
+use super::named;
 
 /// The last restorable point that `stakehold backup run` has reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::oversight::{
     admin::Standing,
     login::{Digest, Key, KeyKind, LoginView, Profile as ApiProfile, Scope},
+    person::SUSPENDED,
 };
 use utoipa::ToSchema;
 
 use super::{all, mirror, named, time};
-use stakehold_actors::domain::oversight::person::SUSPENDED;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Login {

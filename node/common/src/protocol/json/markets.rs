@@ -20,7 +20,6 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-pub use super::new_market::number_runners;
 use super::{
     catalogue::{MarketFlags, catalogue_fields},
     lines::{Goals, Line},
@@ -28,7 +27,7 @@ use super::{
 };
 pub use super::{
     market_list::{MarketSummary, Markets},
-    new_market::{CreateMarket, NewRunner},
+    new_market::{CreateMarket, NewRunner, number_runners},
 };
 
 mirror! {

@@ -2,13 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::admin::{self, Policy as ApiPolicy, Role, StaffView},
+    oversight::admin::{self, AdminCommand, PAYOUT_REST_S, Policy as ApiPolicy, Role, Safeguards, StaffView},
     types::Minor,
 };
 use utoipa::ToSchema;
 
 use super::{acts::ActActor, logins::network_texts, named, time};
-use stakehold_actors::domain::oversight::admin::{AdminCommand, PAYOUT_REST_S, Safeguards};
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct StaffList {

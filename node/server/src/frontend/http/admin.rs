@@ -5,7 +5,7 @@ use stakehold_actors::{
     domain::{
         containers::paging::PAGE_MAX,
         oversight::{
-            admin::{ActQuery, AdminCommand, ApprovalId, Deed, Roles, StaffId},
+            admin::{ActQuery, AdminCommand, ApprovalId, Deed, Role, Roles, StaffId},
             login::{Holder, Scope},
         },
         types::{AccountId, MarketId},
@@ -19,10 +19,6 @@ use super::{
     reply::Reply,
     routes::{Act, AdminRoute, BackupRoute, MemberRoute, Route, Special},
 };
-use crate::protocol::json::{
-    backup::{DismissLostWithdrawal, LostWithdrawal, LostWithdrawals},
-    staff::ServiceKey,
-};
 use crate::{
     frontend::service::{CallError, RequestContext, admin::IssuedCode},
     protocol::{
@@ -30,17 +26,17 @@ use crate::{
             Empty,
             acts::{self, Acts, Approval, Approvals},
             all,
+            backup::{DismissLostWithdrawal, LostWithdrawal, LostWithdrawals},
             logins::{ResetCode, ResetLogin, SetStanding},
             members::ChangeMemberState,
             staff::{
-                AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys,
-                SetRoles, StaffList,
+                AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKey,
+                ServiceKeys, SetRoles, StaffList,
             },
         },
         problem::Problem,
     },
 };
-use stakehold_actors::domain::oversight::admin::Role;
 
 pub(super) async fn serve(
     route: AdminRoute,

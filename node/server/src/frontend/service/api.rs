@@ -1,9 +1,8 @@
 //! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
 use std::{
-    sync::Weak,
     sync::{
-        Arc, OnceLock,
+        Arc, OnceLock, Weak,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -11,11 +10,11 @@ use std::{
 
 use futures::future::BoxFuture;
 use hyper::header::HeaderValue;
-use stakehold_actors::{api::payments::PaymentRequest, domain::money::payments::Flow};
 use stakehold_actors::{
-    api::{self, ApiError, Call, Details, Principal},
+    api::{self, ApiError, Call, Details, Principal, payments::PaymentRequest},
     domain::{
         format::CATALOGUE,
+        money::payments::Flow,
         oversight::protection::ProtectionChange::{Exclude, TimeOut},
     },
     shell::permitted,

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use futures::{future::BoxFuture, stream::BoxStream};
-use stakehold_actors::shell::{Applied, settings::Electorate};
 use stakehold_actors::{
     api::{
         ApiError, BookView, Call, Details, MarketDelta, Principal, Response,
@@ -20,6 +19,7 @@ use stakehold_actors::{
         sportsbook::HouseTotals,
         types::MarketId,
     },
+    shell::{Applied, settings::Electorate},
 };
 use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topology::Topology};
 

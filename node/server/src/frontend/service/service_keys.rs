@@ -5,18 +5,20 @@ use std::time::Duration;
 use futures::future::join_all;
 use stakehold_actors::{
     api::ApiError,
-    domain::oversight::{
-        admin::{
-            AdminCommand, AdminOutcome, AdminQuery, AdminRequest, ApprovalId, HOME, Role, Roles, SERVICE_KEYS_MAX,
-            ServiceKey, StaffId,
+    domain::{
+        oversight::{
+            admin::{
+                AdminCommand, AdminOutcome, AdminQuery, AdminRequest, ApprovalId, HOME, Role, Roles, SERVICE_KEYS_MAX,
+                ServiceKey, StaffId,
+            },
+            login::{Grant, Holder, Key},
         },
-        login::{Grant, Holder, Key},
+        types::Minor,
     },
 };
 
 use super::{CallError, RequestContext, login::tokens};
 use crate::protocol::bounds;
-use stakehold_actors::domain::types::Minor;
 
 /// How long a heartbeat waits for a cell, unless half its timeout is shorter. A cell that is down must not keep the
 /// feed from renewing the others.

@@ -3,9 +3,12 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use rustls_pki_types::{CertificateDer, pem::PemObject as _};
-use stakehold_actors::domain::{
-    cell::Cell,
-    format::{BALANCED_PLACEMENT, CATALOGUE},
+use stakehold_actors::{
+    domain::{
+        cell::Cell,
+        format::{BALANCED_PLACEMENT, CATALOGUE},
+    },
+    shell::settings::Ballot,
 };
 use stakehold_raft::{
     Host, HostConfig, NodeId,
@@ -24,7 +27,6 @@ use crate::{
     },
     sys::{text, world::SystemEntropy},
 };
-use stakehold_actors::shell::settings::Ballot;
 
 /// Time for a removed node to save the topology that says so.
 const FAREWELL: Duration = Duration::from_millis(500);

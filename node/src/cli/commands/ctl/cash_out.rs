@@ -4,14 +4,13 @@ use clap::Args;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        ordering::cash_out::{CashOut, Hedge},
+        ordering::cash_out::{ANY_VALUE, CashOut, Hedge},
         types::{AccountId, MarketId, Minor, Reference},
     },
 };
 
 use super::{Output, Session, parse, show, unexpected};
 use crate::client::ClientError;
-use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:

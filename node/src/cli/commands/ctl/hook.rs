@@ -20,13 +20,13 @@ use stakehold_actors::{
 use stakehold_raft::seam::Clock as _;
 
 use super::{Failure, Output, Session, markets::view, parse, show};
-use crate::protocol::json::new_market::BET_DELAY_S;
 use crate::{
     client::ClientError,
     protocol::{
         json::{
             lines::{Goals, Line, define_runners, winners_of},
             markets::outright,
+            new_market::BET_DELAY_S,
         },
         rule_texts::ODDS_MARKETS_ONLY,
     },

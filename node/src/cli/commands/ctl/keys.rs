@@ -5,10 +5,10 @@ use hyper::Method;
 use stakehold_actors::domain::{oversight::login::Scope, types::AccountId};
 
 use super::{Output, Session, parse, show};
-use crate::protocol::json::Empty;
 use crate::{
     client::ClientError,
     protocol::json::{
+        Empty,
         logins::{AddKey, AddedKey, LoginKey, LoginKeys},
         word,
     },

@@ -2,14 +2,13 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::oversight::admin::Role;
+use stakehold_actors::domain::{oversight::admin::Role, types::Minor};
 
 use super::{Output, Session, acts::Names, parse, show};
 use crate::{
     client::ClientError,
     protocol::json::staff::{AddServiceKey, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, ServiceKeys},
 };
-use stakehold_actors::domain::types::Minor;
 
 const PATH: &str = "/v1/service-keys";
 

@@ -1,6 +1,5 @@
 //! What a restore has done, and what the operator must reconcile before resuming.
 
-use crate::protocol::json::corrections::Correction;
 use serde_json::{Value, json};
 use stakehold_actors::{
     domain::types::MarketResult,
@@ -10,9 +9,12 @@ use stakehold_actors::{
     },
 };
 
-use crate::cli::commands::{
-    ctl::show,
-    init::{InitArgs, NewCluster},
+use crate::{
+    cli::commands::{
+        ctl::show,
+        init::{InitArgs, NewCluster},
+    },
+    protocol::json::corrections::Correction,
 };
 
 /// The file in the new directory that says what was restored, and what must be reconciled.

@@ -16,7 +16,7 @@ use stakehold_actors::{
         money::payments::{Flow, PaymentStatus},
         types::AccountId,
     },
-    shell::{Limits, kernel::Kernel},
+    shell::{Limits, Rules, kernel::Kernel},
 };
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
@@ -46,7 +46,6 @@ use crate::{
     plan::Setup,
     rng::{self, Rng},
 };
-use stakehold_actors::shell::Rules;
 
 /// The rounds after the resume in which the payers withdraw, and all rounds. One takes a second or more.
 const GREEDY_ROUNDS: u64 = 4;

@@ -23,9 +23,8 @@ use super::{
     status::{Code, Failure, Outcome, Status},
     subscription::{Source, Subscription},
 };
-use crate::frontend::exchange_api::wire::Money;
 use crate::frontend::{
-    exchange_api::state::State,
+    exchange_api::{state::State, wire::Money},
     service::{
         Api, CallError, RequestContext,
         limits::{Buckets, Share, Shares},

@@ -6,8 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::types::Minor;
 
-use crate::frontend::service::Api;
-use crate::protocol::decimal::Micros;
+use crate::{frontend::service::Api, protocol::decimal::Micros};
 
 /// The currency's decimals. Serde passes no context to a value, and a process runs one node.
 static MONEY_PLACES: AtomicU8 = AtomicU8::new(2);

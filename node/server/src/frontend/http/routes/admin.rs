@@ -3,10 +3,10 @@
 use hyper::Method;
 
 use super::{Act, CURSOR, Route, Special, route};
-use crate::protocol::json::backup::{DismissLostWithdrawal, LostWithdrawals};
 use crate::protocol::json::{
     Empty,
     acts::{Acts, Approval, Approvals},
+    backup::{DismissLostWithdrawal, LostWithdrawals},
     logins::{ResetCode, ResetLogin, SetStanding},
     staff::{
         AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys, SetRoles,

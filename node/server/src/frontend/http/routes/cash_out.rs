@@ -3,13 +3,11 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::ordering::cash_out::{CashOut, WHOLE_BP},
+    domain::ordering::cash_out::{ANY_VALUE, CashOut, WHOLE_BP},
 };
 
 use super::{ACCOUNT, Route, call};
-use crate::protocol::json::cash_out as json;
-use crate::protocol::problem::Problem;
-use stakehold_actors::domain::ordering::cash_out::ANY_VALUE;
+use crate::protocol::{json::cash_out as json, problem::Problem};
 
 const PATH: &str = "/v1/markets/{market}/cash-out";
 

@@ -6,8 +6,7 @@ use stakehold_actors::{
     domain::{sportsbook::TicketId, types::MarketId},
 };
 
-use super::{AFTER, ROWS_LIMIT, Route, call};
-use super::{Act, Special, route};
+use super::{AFTER, Act, ROWS_LIMIT, Route, Special, call, route};
 use crate::protocol::{
     json::{
         sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, SetSportsbookTerms, Sportsbook},

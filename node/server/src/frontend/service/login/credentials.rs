@@ -8,6 +8,7 @@ use stakehold_actors::{
             login::{
                 Asker, Digest, Grant, Holder, KEYS_MAX, Key, KeyKind, LoginAction, LoginOutcome, Profile, UserName,
             },
+            person::PersonAction,
         },
         types::AccountId,
     },
@@ -16,7 +17,6 @@ use stakehold_actors::{
 
 use super::{COMMIT_COST, LoginView, tokens};
 use crate::frontend::service::{CallError, RequestContext, auth, caller::Reach, mail::Notice};
-use stakehold_actors::domain::oversight::person::PersonAction;
 
 const APP_KEY_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
 pub(crate) const SUPPORT: Roles = Roles::of(&[Role::Support]);
