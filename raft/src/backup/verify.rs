@@ -6,6 +6,7 @@ use futures::TryStreamExt as _;
 
 use super::{
     BackupError, Catalog, Cut, Period,
+    objects::{Start, start_copy_name},
     replay::{Expected, Replay, inconsistent},
 };
 use crate::{
@@ -43,6 +44,10 @@ pub async fn verify<M: Machine>(
     }
     let last_log = catalog.last_log.as_ref().map_or(0, |(number, _)| *number);
     read_unused(catalog, next_log, last_log).await?;
+    for base in catalog.bases.keys() {
+        // A base from before format 13 has none.
+        catalog.objects.find::<Start>(&start_copy_name(*base)).await?;
+    }
     let volumes: BTreeSet<_> = catalog.bases.values().flat_map(|base| base.volumes()).collect();
     for hash in &volumes {
         catalog.volume(hash).await?;

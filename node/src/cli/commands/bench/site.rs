@@ -19,7 +19,7 @@ use crate::{
 
 /// No server can listen on port 0, so the mail goes nowhere.
 const PUBLIC_SITE: &[(&str, &str)] = &[
-    ("SITE_URL", "https://example.invalid"),
+    ("SITE_URL", "http://localhost"),
     ("SITE_TERMS_URL", "https://example.invalid"),
     ("SITE_PUBLIC_MARKETS", "true"),
     ("REGISTRATION_COUNTRIES", "GB"),
