@@ -27,15 +27,9 @@ async fn a_cluster_that_is_founded_again_cannot_use_the_old_backup() {
     site.until_ready(1).await;
     assert!(failure(&mut store.shipper(&site, &["--once"])).contains("another cluster"));
 
-    let remote = Store {
-        url: "s3://backups/exchange".into(),
-        environment: vec![
-            ("AWS_ENDPOINT_URL", site.api(1).url),
-            ("AWS_ACCESS_KEY_ID", "a".into()),
-            ("AWS_SECRET_ACCESS_KEY", "b".into()),
-        ],
-    };
-    assert!(failure(&mut remote.shipper(&site, &["--once"])).contains("--unencrypted"));
+    let mut remote = site.client(1, &["backup", "run", "s3://backups/exchange", "--once"]);
+    remote.env("AWS_ENDPOINT_URL", site.api(1).url).envs([("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")]);
+    assert!(failure(&mut remote).contains("--unencrypted"));
 }
 
 #[tokio::test]

@@ -69,7 +69,10 @@ impl Store {
 
     pub fn shipper(&self, site: &Site, flags: &[&str]) -> Command {
         let mut command = site.client(site.running()[0], &["backup", "run", &self.url]);
-        command.args(flags).envs(self.environment.clone());
+        command
+            .args(flags)
+            .args(self.url.starts_with("s3://").then_some("--unencrypted"))
+            .envs(self.environment.clone());
         command
     }
 
