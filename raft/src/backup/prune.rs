@@ -54,7 +54,8 @@ pub async fn prune(catalog: &Catalog, keep_from: Stamp, is_dry_run: bool) -> Res
     unused.extend(before(objects, LOG, base.first_log).await?);
     unused.extend(before(objects, SNAPSHOTS, first).await?);
     let pruned = Pruned { objects: (unused.len() + old_bases.len()) as u64, from: base.from };
-    if !is_dry_run {
+    // Another prune may have gone further meanwhile, and `start` must not name what it has deleted.
+    if !is_dry_run && objects.get::<Start>(START).await?.base <= first {
         objects.replace(START, &Start { base: first, log: base.first_log, ..catalog.start.clone() }).await?;
         // The bases go last, because only they name the volumes.
         for names in [Vec::from_iter(unused), old_bases] {

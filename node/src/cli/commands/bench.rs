@@ -17,6 +17,7 @@ use self::{args::BenchOptions, measure::measure, output::Output, site::Site};
 use super::replay::{safeguards, until_asked_to_leave};
 use crate::{
     cli::print,
+    client::HttpClient,
     tools::{
         bench::tokens::Tokens,
         replay::play_money::{PlayMoney, Withdrawal},
@@ -46,6 +47,8 @@ pub(crate) async fn run_command(command: &BenchCommand) -> Result<(), String> {
     if args.target.is_none() && args.data.is_none() {
         safeguards::confirm(&site.target, options.yes, false)?;
     }
+    let client = HttpClient::new(&site.target).map_err(|error| error.to_string())?;
+    safeguards::refuse_production(&client, options.yes).await.map_err(|error| error.to_string())?;
     let money = PlayMoney::new(site.measured.exchange);
     site.measured.exchange = money.clone();
     let output = until_asked_to_leave(measure(command, &site)).await;

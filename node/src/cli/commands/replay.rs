@@ -23,7 +23,7 @@ pub use crate::tools::replay::report::verdict;
 use crate::{
     cli::print,
     client::{
-        Client, ClientError, Target,
+        Client, ClientError, HttpClient, Target,
         cluster::{Exchange, Nodes, is_transient},
         target::data_dir,
     },
@@ -93,7 +93,7 @@ pub struct ReplayArgs {
     /// Print the result as one JSON object.
     #[arg(long)]
     pub json: bool,
-    /// Do not ask before using the cluster that STAKEHOLD_URL names.
+    /// Use the cluster without asking, even if it has staff, registration or a payment provider.
     #[arg(long, short)]
     pub yes: bool,
     /// Instead of replaying, write a recording made from this seed to standard output.
@@ -158,16 +158,15 @@ async fn prepare(args: &ReplayArgs) -> Result<(Option<Arc<Nodes>>, Vec<Input>), 
     if from_stdin > 1 {
         return Err(ClientError::Setup("Standard input can be read only once; give `-` once.".into()));
     }
-    let nodes = if args.embedded {
-        None
-    } else if args.target.is_empty() && args.data.is_none() {
-        let target = find_cluster(None, None).await?;
+    if args.embedded {
+        return Ok((None, find(&args.files)));
+    }
+    let target = find_cluster(args.target.first().map(String::as_str), args.data.as_deref()).await?;
+    if args.target.is_empty() && args.data.is_none() {
         safeguards::confirm(&target, args.yes, from_stdin > 0).map_err(ClientError::Setup)?;
-        Some(nodes_of(&target)?)
-    } else {
-        Some(find_nodes(&args.target, args.data.as_deref()).await?)
-    };
-    Ok((nodes, find(&args.files)))
+    }
+    safeguards::refuse_production(&HttpClient::new(&target)?, args.yes).await?;
+    Ok((Some(find_nodes(&args.target, args.data.as_deref()).await?), find(&args.files)))
 }
 
 /// Without `nodes` it starts an embedded cluster, which is deleted with its money. The outer error is an interruption.

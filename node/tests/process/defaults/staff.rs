@@ -1,11 +1,15 @@
 //! What binds staff, keys and the house before the operator has set a policy.
 
+use std::process::Command;
+
 use serde_json::json;
 
 use crate::support::{
+    PROGRAM,
     client::Caller,
     eventually,
     exchange::{Exchange, order},
+    store::failure,
 };
 
 #[tokio::test]
@@ -51,4 +55,16 @@ async fn winnings_rest_before_a_payout() {
         winner.code("POST", "/v1/accounts/me/payments/withdrawals", json!({"amount": amount})).await
     };
     assert_eq!([withdraw(2_500).await, withdraw(1_000).await], ["WITHDRAWAL_HELD", "OK"]);
+}
+
+#[tokio::test]
+async fn play_money_stays_out_of_a_cluster_that_has_staff() {
+    let exchange = Exchange::start(1, &[]).await;
+    exchange.newcomer("clerk", &["payments"]).await;
+    let mut bench = Command::new(PROGRAM);
+    bench
+        .args(["bench", "--mode", "http", "--target", &exchange.operator.url])
+        .env("STAKEHOLD_TOKEN", &exchange.operator.token);
+    assert!(failure(&mut bench).contains("could win the play money"));
+    assert_eq!(exchange.operator.get("/v1/accounts").await["accounts"], json!([]));
 }

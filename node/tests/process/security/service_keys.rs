@@ -40,7 +40,9 @@ async fn a_key_needs_two_admins_and_neither_it_nor_its_maker_approves_its_propos
     let approved = second.post(&format!("/v1/approvals/{}/approve", reset["approval"]), json!({})).await;
     assert_eq!(approved["refusal"], "UNKNOWN_STAFF");
 
+    let stolen = propose(&key, "POST", &format!("{market}/resettle"), json!({"winners": [2]})).await;
     second.ctl_text(&["service-keys", "revoke", &made["key"].to_string()]);
+    assert_eq!(approve(&second, &stolen).await, "INVALID");
     assert_eq!(key.code("GET", "/v1/me", json!({})).await, "UNAUTHORIZED");
     assert!(second.ctl_text(&["service-keys", "list"]).contains("revoked"));
     exchange.assert_unrecorded(&[made["token"].as_str().unwrap()]).await;

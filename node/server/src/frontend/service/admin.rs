@@ -186,6 +186,7 @@ impl RequestContext<'_> {
         };
         if approves {
             self.caller().require_fresh(self.api)?;
+            self.require_standing_proposer(approval).await?;
         }
         self.confirm_token().await?;
         let decision =
@@ -194,6 +195,25 @@ impl RequestContext<'_> {
             AdminOutcome::Decided(approval) => Ok(*approval),
             _ => Err(ApiError::Unknown.into()),
         }
+    }
+
+    /// A thief may have proposed with a key before it was revoked. Only the home cell knows of that.
+    async fn require_standing_proposer(&self, id: ApprovalId) -> Result<(), CallError> {
+        if self.api.backend.cells().is_some_and(|cells| id.cell().0 >= cells.count()) {
+            return Ok(());
+        }
+        let AdminOutcome::Approvals(all) = self.api.read_admin(id.cell(), AdminQuery::Approvals).await? else {
+            return Err(ApiError::Unavailable.into());
+        };
+        let pending = all.iter().find(|approval| approval.id == id && approval.is_pending());
+        let Some(key) = pending.and_then(|approval| approval.proposer.service_key()) else { return Ok(()) };
+        if self.service_keys().await?.iter().any(|known| known.key == key && known.grant.is_none()) {
+            return Err(ApiError::Invalid(
+                "The key that proposed this has been revoked, so it can only be rejected.".into(),
+            )
+            .into());
+        }
+        Ok(())
     }
 
     /// Under four eyes, approving a withdrawal needs a fresh login, as approving a proposal does.

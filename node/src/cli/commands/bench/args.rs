@@ -150,7 +150,7 @@ pub(super) struct BenchOptions {
     /// With --mode neighbour: only these operations, by their `operationId` in /openapi.json.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     pub operations: Vec<String>,
-    /// Do not ask before using the cluster that STAKEHOLD_URL names.
+    /// Use the cluster without asking, even if it has staff, registration or a payment provider.
     #[arg(long, short)]
     pub yes: bool,
 }

@@ -7,12 +7,14 @@ use std::{
 };
 
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::{
     client::{
-        Target,
+        ClientError, HttpClient, Target,
         target::{INFO_FILE, URL_VARIABLE, data_dir},
     },
+    protocol::json::{payments::PaymentProviders, site::Site},
     tools::replay::play_money::{PlayMoney, Withdrawal},
 };
 
@@ -44,6 +46,25 @@ pub fn confirm(target: &Target, yes: bool, stdin_is_data: bool) -> Result<(), St
     } else {
         Ok(())
     }
+}
+
+/// # Errors
+/// If the cluster has staff, registration or a payment provider and is not a `dev` one, unless `yes`.
+pub async fn refuse_production(client: &HttpClient, yes: bool) -> Result<(), ClientError> {
+    if yes {
+        return Ok(());
+    }
+    let site: Site = client.get("/v1/site").await?;
+    let providers: PaymentProviders = client.get("/v1/payments/providers").await?;
+    let has_staff = client.get::<Value>("/v1/staff").await.is_ok_and(|list| list["staff"][0].is_object());
+    if !site.is_dev && (has_staff || site.registration.is_some() || providers.deposits.is_some()) {
+        return Err(ClientError::Setup(
+            "This cluster has staff, registration or a payment provider, so its customers could win the play money. \
+             Use --embedded, or add --yes if it is a test cluster."
+                .into(),
+        ));
+    }
+    Ok(())
 }
 
 pub fn ask(terminal: impl BufRead) -> Result<(), String> {
