@@ -108,6 +108,16 @@ tests:
       - {expr: *alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="NoBackup"}', value: 1}]}
       - {expr: *alerts, eval_time: 85m, exp_samples: []}
       - {expr: *alerts, eval_time: 93m, exp_samples: [{labels: '{alertname="BackupIsStale"}', value: 1}]}
+  - name: after a restore, three results wait for a confirmation, and the last gets it after 45 minutes
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x60}
+      - {series: 'stakehold_results_unconfirmed{instance="n1",cell="c0"}', values: 2x9 0x50}
+      - {series: 'stakehold_results_unconfirmed{instance="n1",cell="c1"}', values: 1x44 0x15}
+    promql_expr_test:
+      - {expr: &result_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="ResultsUnconfirmed"})', eval_time: 25m, exp_samples: []}
+      - {expr: *result_alerts, eval_time: 35m, exp_samples: [{labels: '{alertname="ResultsUnconfirmed"}', value: 1}]}
+      - {expr: *result_alerts, eval_time: 50m, exp_samples: []}
   - name: a provider goes down while one withdrawal is being sent and another awaits approval
     interval: 1m
     input_series:

@@ -135,6 +135,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The restored exchange pays nothing out. Reconcile it, and run `stakehold ctl cluster resume`."
+      - alert: ResultsUnconfirmed
+        expr: sum(max by (cell) (stakehold_results_unconfirmed)) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "After a restore, {{ $value }} results pay only once they are confirmed. Run `stakehold ctl results list`."
       - alert: PayoutIsStuck
         # Raise this if your provider takes longer to pay.
         expr: max(stakehold_payment_wait_seconds{status="sending"}) > 3600
