@@ -431,6 +431,8 @@ pub enum Request {
     Match(Box<MatchCall>),
     /// Returns [`Response::Browsed`].
     Browse(Box<Browse>),
+    /// As `Match`, for the operator only. The results that it gives pay at once.
+    ConfirmedMatch(Box<MatchCall>),
 }
 
 impl Request {

@@ -20,6 +20,7 @@ mod people;
 mod products;
 mod protection;
 mod records;
+mod results;
 mod safeguards;
 mod sportsbook;
 mod world;
@@ -168,7 +169,8 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         episode.add(paying.run(seed, steps / 2)?);
     }
     let episode = sportsbook::episode(seed, steps, watch, delays::episode(seed, steps, watch, episode)?)?;
-    corrections::episode(seed, steps, watch, lines::episode(seed, steps, watch, episode)?)
+    let episode = corrections::episode(seed, steps, watch, lines::episode(seed, steps, watch, episode)?)?;
+    results::episode(seed, steps, watch, episode)
 }
 
 #[derive(Debug)]
@@ -185,6 +187,7 @@ struct Run {
     has_lines: bool,
     has_matches: bool,
     has_corrections: bool,
+    has_rests: bool,
     /// New markets have a firm delay, and soon turn in-play.
     has_delays: bool,
     has_payments: bool,
@@ -270,6 +273,7 @@ impl Run {
             has_lines: false,
             has_matches: false,
             has_corrections: false,
+            has_rests: false,
             has_delays: false,
             has_payments: false,
             outside: payments::Outside::default(),
@@ -332,6 +336,9 @@ impl Run {
         }
         if self.has_corrections {
             self.make_corrections();
+        }
+        if self.has_rests {
+            self.rest_results();
         }
         if self.has_payments {
             self.make_payments();

@@ -1,28 +1,31 @@
-//! Searches for ways in which customers can take the house's money.
+//! Searches for ways in which customers, alone or with an insider, can take money without risk.
 //!
-//! A seed gives a situation: one event on a real cell, run by an honest operator (`house`). A `league` of accounts makes
-//! customers' moves, and provokes corrections. A list of moves is a *robbery* if it loses nothing in any of the event's `futures` and gains in one.
-//! The league trades only with itself and the house, and walks away from debt, so all that it gains is the house's loss.
+//! A seed gives a situation: a `race` or a `football` match on a real cell, run by an honest operator (`house`). A `league`
+//! of accounts makes customers' moves, provokes corrections, and may have an `insider`. A list of moves is a *robbery* if it
+//! loses nothing in any future, and in one gains more than an insider may move alone. The league walks away from debt.
 //!
-//! The search knows no scheme. It draws moves at random, varies those that gain or move the house's prices, and lets a
-//! linear programme choose the `stakes` of tickets.
+//! The search knows no scheme. It draws moves at random, varies those that gain or move the prices, and lets a linear
+//! programme choose the `stakes` of the bets on offer.
 
 mod exchange;
-mod futures;
+mod football;
 mod house;
+mod insider;
 mod league;
 mod moves;
+mod race;
 mod stakes;
 
 use std::fmt;
 
-use stakehold_actors::domain::types::Minor;
+use stakehold_actors::domain::types::{AccountId, Minor};
 
 use self::{
-    futures::Future,
+    football::Football,
     house::House,
     league::{League, Takings},
     moves::{Act, Move},
+    race::Race,
 };
 use crate::{hooks, rng::Rng};
 
@@ -32,8 +35,10 @@ const TRIES: usize = 400;
 const SAMPLES: usize = 6;
 /// The rounds in which a future is added that spoils the best stakes so far.
 const ROUNDS_MAX: usize = 200;
-/// The total stake of a set of tickets.
+/// The total stake of a set of bets.
 const OUTLAY: f64 = 100_000.0;
+/// One seed in this many is a match.
+const MATCHES: u64 = 3;
 
 /// Moves that lose nothing in any future, and gain in at least one.
 #[derive(Debug)]
@@ -41,33 +46,39 @@ pub struct Robbery {
     situation: String,
     moves: Vec<Move>,
     futures: usize,
-    worst: (Future, Takings),
-    best: (Future, Takings),
+    worst: (String, Takings),
+    best: (String, Takings),
 }
 
 /// The shortest robbery that is found in the seed's situation. A `mistake` needs the overlay build.
 pub fn search(seed: u64, mistake: Option<&'static str>) -> Option<Robbery> {
     hooks::with(seed, mistake, 0, Rng::new(seed), || {
         let mut rng = Rng::new(seed);
-        let house = House::draw(&mut rng);
-        let futures = futures::all(&house, &mut rng);
-        let mut search = Search { house, futures, spoilers: Vec::new(), boards: Vec::new(), rng };
-        search.first().map(|robbery| search.improve(robbery))
+        match seed.is_multiple_of(MATCHES) {
+            true => Search::new(Football::new(&mut rng), rng).first(),
+            false => Search::new(Race::new(&mut rng), rng).first(),
+        }
     })
 }
 
-struct Search {
-    house: House,
+struct Search<H: House> {
+    house: H,
     /// In random order.
-    futures: Vec<Future>,
+    futures: Vec<H::Future>,
     /// The futures in which earlier moves lost, which are played first.
     spoilers: Vec<usize>,
-    /// The house's prices against which tickets have been tried.
+    /// The prices against which bets have been tried.
     boards: Vec<Vec<u32>>,
     rng: Rng,
 }
 
-impl Search {
+impl<H: House> Search<H> {
+    fn new(house: H, mut rng: Rng) -> Self {
+        let mut futures = house.futures();
+        futures.sort_by_cached_key(|_| rng.draw());
+        Self { house, futures, spoilers: Vec::new(), boards: Vec::new(), rng }
+    }
+
     fn first(&mut self) -> Option<Robbery> {
         let mut leads = vec![Vec::new()];
         let mut moves = Vec::new();
@@ -78,12 +89,12 @@ impl Search {
             if !self.boards.iter().any(is_beaten) {
                 self.boards.push(board);
                 leads.push(moves.clone());
-                if let Some(robbery) = self.add_tickets(&moves) {
+                if let Some(robbery) = self.add_bets(&moves).and_then(|found| self.improve(found)) {
                     return Some(robbery);
                 }
             }
             let gains = (0..SAMPLES).any(|_| league.play(self.rng.pick(&self.futures)).takings().gain().is_positive());
-            if gains && let Ok(robbery) = self.judge(&moves) {
+            if gains && let Some(robbery) = self.judge(&moves).ok().and_then(|found| self.improve(found)) {
                 return Some(robbery);
             }
             // Any ticket gains sometimes.
@@ -109,28 +120,29 @@ impl Search {
             played.push((at, takings));
         }
         // A void market gains nothing by any moves, so it says least about them.
-        played.retain(|(at, _)| !self.futures[*at].is_void());
+        played.retain(|(at, _)| !H::is_void(&self.futures[*at]));
         played.sort_by_key(|(_, takings)| takings.gain());
         let [worst, best] =
-            [played[0], played[played.len() - 1]].map(|(at, takings)| (self.futures[at].clone(), takings));
+            [played[0], played[played.len() - 1]].map(|(at, takings)| (self.futures[at].to_string(), takings));
         let (situation, futures) = (self.house.to_string(), self.futures.len());
         let robbery = Robbery { situation, moves: moves.to_vec(), futures, worst, best };
         if robbery.best.1.gain().is_positive() { Ok(robbery) } else { Err(None) }
     }
 
-    /// Looks for tickets that make a robbery of the `opening`. Stakes are chosen against a few futures, and each future
+    /// Looks for bets that make a robbery of the `opening`. Stakes are chosen against a few futures, and each future
     /// that spoils them joins those few.
-    fn add_tickets(&mut self, opening: &[Move]) -> Option<Robbery> {
+    fn add_bets(&mut self, opening: &[Move]) -> Option<Robbery> {
         let mut probe = League::after(&self.house, opening);
-        let placed = |ticket| Some((probe.place(&ticket)?, ticket));
-        let (ids, tickets): (Vec<_>, Vec<_>) = moves::all_tickets(&self.house).into_iter().filter_map(placed).unzip();
+        let offered = (100..).map(AccountId).zip(probe.house.bets());
+        let placed = |(account, bet)| Some((probe.probe(account, &bet)?, bet));
+        let (probes, bets): (Vec<_>, Vec<_>) = offered.filter_map(placed).unzip();
         let (mut next, mut seen, mut profits) = (0, Vec::new(), Vec::new());
-        while !tickets.is_empty() && !seen.contains(&next) && seen.len() < ROUNDS_MAX {
+        while !bets.is_empty() && !seen.contains(&next) && seen.len() < ROUNDS_MAX {
             let ended = probe.play(&self.futures[next]);
             seen.push(next);
-            profits.push(ids.iter().map(|id| ended.profit_per_stake(*id)).collect());
+            profits.push(probes.iter().map(|probe| ended.profit_per_stake(*probe)).collect());
             let shares = stakes::best_shares(&profits)?;
-            let staked = tickets.iter().zip(shares).filter_map(|(ticket, share)| ticket.staking(share * OUTLAY));
+            let staked = bets.iter().zip(shares).filter_map(|(bet, share)| bet.staking(share * OUTLAY));
             match self.judge(&opening.iter().cloned().chain(staked).collect::<Vec<_>>()) {
                 Ok(robbery) => return Some(robbery),
                 Err(spoiler) => next = spoiler?,
@@ -139,20 +151,22 @@ impl Search {
         None
     }
 
-    /// Drops every move that is not needed, and then raises the stakes while that gains more.
-    fn improve(&mut self, mut robbery: Robbery) -> Robbery {
+    /// Raises the stakes while that gains more, and then drops every move that is not needed. `None` if the gain stays within
+    /// the allowance.
+    fn improve(&mut self, mut robbery: Robbery) -> Option<Robbery> {
+        let allowance = self.house.allowance();
+        while let Ok(larger) = self.judge(&Vec::from_iter(robbery.moves.iter().map(Move::tenfold)))
+            && larger.gain() > robbery.gain()
+        {
+            robbery = larger;
+        }
+        (robbery.gain() > allowance).then_some(())?;
         for at in (0..robbery.moves.len()).rev() {
             let mut fewer = robbery.moves.clone();
             fewer.remove(at);
-            robbery = self.judge(&fewer).unwrap_or(robbery);
+            robbery = self.judge(&fewer).ok().filter(|fewer| fewer.gain() > allowance).unwrap_or(robbery);
         }
-        loop {
-            let larger: Vec<Move> = robbery.moves.iter().map(Move::tenfold).collect();
-            match self.judge(&larger) {
-                Ok(larger) if larger.gain() > robbery.gain() => robbery = larger,
-                _ => return robbery,
-            }
-        }
+        Some(robbery)
     }
 }
 

@@ -7,7 +7,7 @@ use crate::domain::{
     money::payments::{Flow, StaffStep},
     oversight::{
         admin::{
-            Role::{Auditor, Payments, Risk, Support, Trader},
+            Role::{Auditor, Odds, Payments, Risk, Support, Trader},
             Roles,
         },
         login::Scope,
@@ -114,6 +114,7 @@ impl Guards {
             | R::RemoveRunner { .. } => Self::act(TRADER),
             R::Match(call) if call.may_pay() => Self::payout(TRADER, Scope::Trade),
             R::Match(_) => Self::act(TRADER),
+            R::ConfirmedMatch(_) => Self::payout(Roles::NONE, Scope::Trade),
             R::Settle { .. } | R::Resettle { .. } | R::Finalise { .. } => Self::payout(TRADER, Scope::Trade),
 
             // The response holds the new account's token.
@@ -138,10 +139,12 @@ impl Guards {
                 BookRequest::Odds { .. } | BookRequest::AllOdds { .. } => Self::read(Roles::ALL),
                 BookRequest::Ticket { .. } | BookRequest::Tickets { .. } => Self::read(ACCOUNT_READERS),
                 BookRequest::Offer { .. } | BookRequest::Withheld { .. } | BookRequest::House => {
-                    Self::read(Roles::of(&[Trader, Risk, Auditor]))
+                    Self::read(Roles::of(&[Trader, Risk, Auditor, Odds]))
                 }
                 BookRequest::Place(_) => Self::TRADE,
-                BookRequest::SetOdds { .. } | BookRequest::SetOffer { .. } => Self::act(TRADER),
+                // The market's leader asks a service key for `odds`.
+                BookRequest::SetOdds { .. } | BookRequest::SetMatchOdds { .. } => Self::act(Roles::of(&[Trader, Odds])),
+                BookRequest::SetOffer { .. } => Self::act(TRADER),
                 BookRequest::SetTerms(_) => Self::act(RISK),
             },
         }

@@ -192,7 +192,7 @@ impl Request {
             }
             Self::SetDelayRules { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
             Self::GetMatch { event } => (Event(event), AnyAccount, Read, Idempotent, None, 1),
-            Self::Match(ref call) => {
+            Self::Match(ref call) | Self::ConfirmedMatch(ref call) => {
                 let (kind, retry) = match call.action {
                     MatchAction::Suspend => (ReducesRisk, Overwrites),
                     MatchAction::Open | MatchAction::TurnInPlay { .. } => (Write, Overwrites),
@@ -234,7 +234,7 @@ impl Request {
             | Self::ReplaceAll { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
             Self::Payment(request) => request.reference_mut(),
-            Self::Match(call) => call.reference_mut(),
+            Self::Match(call) | Self::ConfirmedMatch(call) => call.reference_mut(),
             Self::PlaceBatch(batch) => Some(&mut batch.reference),
             Self::CashOut(call) => Some(&mut call.reference),
             Self::Amend(call) => call.reference.as_mut(),

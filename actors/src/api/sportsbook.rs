@@ -10,7 +10,7 @@ use crate::domain::{
     sportsbook::{
         FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketId, TicketRequest, Withheld,
     },
-    types::{AccountId, MarketId, Reference},
+    types::{AccountId, EventId, MarketId, Reference},
 };
 
 /// Tickets in a page that cost as much as one request.
@@ -61,6 +61,11 @@ pub enum BookRequest {
     Withheld {
         market: MarketId,
     },
+    /// Prices several markets of an event, all or none. Returns [`BookResponse::AllOdds`] with those markets.
+    SetMatchOdds {
+        event: EventId,
+        odds: Vec<(MarketId, FeedOdds)>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +89,7 @@ impl BookRequest {
         use Access::{AnyAccount, Operator, Owner};
         use Kind::{Bet, Read, ReducesRisk, Write};
         use Retry::{Idempotent, Overwrites};
-        use RoutingKey::{Account, Cluster, Market};
+        use RoutingKey::{Account, Cluster, Event, Market};
 
         match *self {
             Self::Place(TicketRequest { account, ref reference, ref legs, .. }) => {
@@ -96,6 +101,7 @@ impl BookRequest {
             }
             Self::Odds { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
             Self::SetOdds { market, .. } => (Market(market), Operator, Write, Idempotent, None, 1),
+            Self::SetMatchOdds { event, ref odds } => (Event(event), Operator, Write, Idempotent, None, odds.len()),
             Self::Offer { market } | Self::Withheld { market } => (Market(market), Operator, Read, Idempotent, None, 1),
             Self::SetOffer { market, offer: None } => (Market(market), Operator, ReducesRisk, Overwrites, None, 1),
             Self::SetOffer { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
@@ -114,6 +120,7 @@ impl BookRequest {
             Self::Place(ticket) => ticket.validate(),
             Self::Tickets { limit, .. } | Self::AllOdds { limit, .. } => within("limit", *limit, 1..=ROWS_MAX),
             Self::SetOdds { odds, .. } => odds.validate(),
+            Self::SetMatchOdds { odds, .. } => FeedOdds::validate_all(odds),
             Self::SetOffer { offer, .. } => offer.iter().try_for_each(Offer::validate),
             Self::SetTerms(terms) => terms.validate(),
             Self::Ticket { .. } | Self::Odds { .. } | Self::Offer { .. } | Self::Withheld { .. } | Self::House => {

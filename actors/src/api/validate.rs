@@ -28,7 +28,7 @@ impl Request {
             | Self::Resettle { result: FinishingOrder(order), .. } => {
                 entries("order", order.iter().map(|tied| tied.len().max(1)).sum(), RUNNERS_MAX)
             }
-            Self::Match(call) => call.validate(),
+            Self::Match(call) | Self::ConfirmedMatch(call) => call.validate(),
             Self::PlaceBatch(batch) => batch.validate(),
             Self::CashOut(call) => check_share(call.share_bp),
             Self::QuoteCashOut { share_bp, .. } => check_share(*share_bp),

@@ -2,9 +2,10 @@
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`, `people`, `links`, `notices`.
 //! - Payments: `payments`, `payment_postings`, `staff_payouts`, `unpaid_withdrawals`, `unplayed`, `lost_payments`.
-//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`, `related`.
+//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `delay`, `lifecycle`, `settle`, `rests`, `related`.
+//! - Calls on a whole event: `matches`, `scores`.
 //! - Tickets and fixed odds: `sportsbook`.
-//! - Administration: `acts`, `approvals`, `tallies`, `admin`, `cases`, `corrections`, `debts`.
+//! - Administration: `acts`, `scrutiny`, `approvals`, `tallies`, `admin`, `cases`, `corrections`, `previews`, `debts`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
@@ -53,11 +54,14 @@ mod payments;
 mod payouts;
 mod people;
 mod prefetch;
+mod previews;
 mod protection;
 mod recovery;
 mod refusals;
 mod related;
+mod rests;
 mod scores;
+mod scrutiny;
 mod service_keys;
 mod settle;
 mod snapshot;
@@ -69,7 +73,10 @@ mod unpaid_withdrawals;
 mod unplayed;
 pub mod views;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{
@@ -91,6 +98,7 @@ use self::{
     journal::Recorder,
     markets::Markets,
     related::News,
+    rests::Pending,
     settle::ACCOUNTS_PER_STEP,
 };
 pub use self::{
@@ -195,6 +203,12 @@ pub struct Cell {
     lost_withdrawals: Arc<BTreeMap<AccountId, Vec<(Reference, Minor)>>>,
     /// What related markets have revealed about each market.
     news: Arc<BTreeMap<MarketId, Vec<News>>>,
+    /// The results that rest.
+    pending: Arc<BTreeMap<MarketId, Pending>>,
+    /// The markets whose result was reported and then taken back, until they open again.
+    revealed: Arc<BTreeSet<MarketId>>,
+    /// The stakes of all accepted tickets that depend on each market, until it is final.
+    ticket_stakes: Arc<BTreeMap<MarketId, Minor>>,
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
@@ -288,6 +302,9 @@ impl Cell {
             has_unpaid_withdrawals: false,
             lost_withdrawals: Arc::default(),
             news: Arc::default(),
+            pending: Arc::default(),
+            revealed: Arc::default(),
+            ticket_stakes: Arc::default(),
             admin: AdminState::default(),
             protections: Protections::default(),
             cases: Arc::default(),
@@ -403,7 +420,7 @@ impl Cell {
             Command::Open { market } => self.require_may_open(ctx.stamp, market).and_then(|()| self.open(ctx, market)),
             Command::Suspend { market } => self.suspend(ctx, market),
             Command::TurnInPlay { market, bet_delay_s } => {
-                self.require_no_proposal(market).and_then(|()| self.turn_in_play(ctx, market, bet_delay_s))
+                self.require_undecided(market).and_then(|()| self.turn_in_play(ctx, market, bet_delay_s))
             }
             Command::Execute { instruction, admission } => self.execute(ctx, &instruction, admission),
             Command::Cancel { account, market, which, reduction, in_funding } => {
@@ -424,7 +441,7 @@ impl Cell {
                 self.renew_heartbeat(ctx, account, timeout_ms, nonce)
             }
             Command::Reconcile { market } => {
-                self.require_catalogue()?;
+                self.require_catalogue().and(self.require_no_result(market))?;
                 self.begin_reconciliation(ctx, market, Market::reconcile)
             }
             Command::Login(command) => self.change_login(ctx, *command),
@@ -441,6 +458,18 @@ impl Cell {
             }
             Command::TrimJournal { before } => self.trim_journal(before),
             Command::Correct(correction) => self.correct(ctx, &correction),
+            Command::Resting { .. } | Command::Tested { .. } if self.format < format::RESULTS_REST => {
+                Err(Refusal::WrongState)
+            }
+            Command::Resting { rest_s, command } => {
+                ctx.mandate.rest_s = Some(rest_s);
+                self.dispatch(*command, ctx)
+            }
+            Command::Tested { test, command } if self.is_outdated(&test, &command) => Ok(Verdict::Busy),
+            Command::Tested { test, command } => {
+                ctx.mandate.conflicts = Some(test.conflicts);
+                self.dispatch(*command, ctx)
+            }
             Command::Step => self.step_early(ctx),
             Command::OpenLog { secret } => self.open_log(secret),
             Command::Raise { format } => {
@@ -470,6 +499,7 @@ impl Cell {
             Deadline::TicketStep => self.ticket_step(ctx),
             Deadline::Delay(market) => self.end_delays(ctx, market),
             Deadline::Feed(key) => self.feed_expired(ctx, key),
+            Deadline::Rest(market) => self.count_rest(ctx, market, due),
         }
     }
 
@@ -516,6 +546,13 @@ impl Cell {
         }
         if reaches(format::KNOWN_OUTCOMES) {
             self.guard_old_markets(ctx);
+        }
+        if reaches(format::RESULTS_REST) {
+            self.follow_scores_again();
+        }
+        if reaches(format::BOUNDED_ACTS) {
+            self.admin.grant_odds();
+            self.report_open_stakes(ctx);
         }
     }
 

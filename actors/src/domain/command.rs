@@ -35,7 +35,7 @@ use super::{
     },
     reads::views::{MarketDelta, WalletReceipt},
     retries::content::content,
-    sportsbook::{BookCommand, BookMessage, TicketId},
+    sportsbook::{BookCommand, BookMessage, PriceTest, TicketId},
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
@@ -424,6 +424,29 @@ pub enum Command {
     },
     /// Goes to the cell of its market, ticket or debtor. Before format 12, this gives `WRONG_STATE`.
     Correct(Box<Correction>),
+    /// Runs the command, and lets the first results that it gives rest for so many seconds. Without this, a result counts
+    /// as confirmed. Before format 13, this and the next give `WRONG_STATE`.
+    Resting {
+        rest_s: u32,
+        command: Box<Self>,
+    },
+    /// Runs a command that prices a match. It is [`Verdict::Busy`] if other prices have changed since the test. Without
+    /// a test, new prices end all others of the match.
+    Tested {
+        test: Box<PriceTest>,
+        command: Box<Self>,
+    },
+}
+
+impl Command {
+    /// The command without its actor, its rest and its test.
+    pub fn bare(&self) -> &Self {
+        match self {
+            Self::By(attributed) => attributed.command.bare(),
+            Self::Resting { command, .. } | Self::Tested { command, .. } => command.bare(),
+            command => command,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -441,7 +464,7 @@ pub struct Fund {
 pub enum Verdict {
     Done,
     Refused(Refusal),
-    /// The stream to the market's cell is congested. Nothing changed and no verdict is stored.
+    /// The stream to the market's cell is congested, or a test of prices is out of date. Nothing changed and no verdict is stored.
     Busy,
     /// The receipt of a deposit, withdrawal, cap or discount. Retries get the original receipt.
     Wallet(WalletReceipt),
@@ -571,6 +594,8 @@ pub enum Oversight {
     /// For the home cell: what has run of a claim.
     Counted(Claim),
     Link(LinkMessage),
+    /// For a market's cell: accepted tickets with this total stake depend on the market.
+    Staked(MarketId, Minor),
 }
 
 impl From<Oversight> for Message {

@@ -162,5 +162,20 @@ pub const KNOWN_OUTCOMES: u16 = 13;
 /// A withdrawal follows its provider after a return, and one that a restore has lost holds the account's others.
 pub const PAID_ONCE: u16 = 13;
 
+/// A result can rest before it pays, and a match can be abandoned or get other teams. A line result can leave lines void.
+pub const RESULTS_REST: u16 = 13;
+
+/// Every act of staff is measured by the most that it can move, and a key needs the role `odds` for prices.
+pub const BOUNDED_ACTS: u16 = 13;
+
+/// New prices end those in the match's other markets with which they make a sure profit.
+pub const CONSISTENT_PRICES: u16 = 13;
+
+/// A void takes a slice of a cross-match, a span includes its tickets, and holds total at most the debt.
+pub const EXACT_CORRECTIONS: u16 = 13;
+
+/// Only a stake that has won or lost plays a deposit.
+pub const PLAYED_STAKES: u16 = 13;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 13;

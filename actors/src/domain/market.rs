@@ -29,6 +29,7 @@ mod orders;
 mod place;
 mod plan_size;
 mod prefetch;
+mod preview;
 mod reconcile;
 mod refs;
 mod removal;
@@ -37,9 +38,11 @@ mod rounding;
 mod route;
 mod screens;
 mod settle;
+mod slices;
 mod sp_orders;
 mod supplement;
 mod trades;
+mod trail;
 mod unmatched;
 mod views;
 
@@ -58,7 +61,13 @@ use self::{
     settle::Settlement,
     supplement::Supplement,
 };
-pub(crate) use self::{cash_out::Trial, correct::Plan, delay::Delayed};
+pub(crate) use self::{
+    cash_out::Trial,
+    correct::{Plan, leave_out},
+    delay::Delayed,
+    limits::RUNNER_ID_MAX,
+    plan_size::Assumed,
+};
 pub use self::{
     changes::{Changes, MarketAccount, PlaceError, Posting},
     forecast::Forecast,
@@ -66,7 +75,6 @@ pub use self::{
     place::ReplaceRequest,
     prefetch::PREFETCH_DEPTH,
 };
-pub(crate) use self::{limits::RUNNER_ID_MAX, plan_size::Assumed};
 use super::{
     format,
     listing::options::NonRunners,

@@ -382,6 +382,8 @@ pub enum Refusal {
     CorrectionUnpaid,
     /// A related market has a non-runner or a result that this one has not dealt with.
     RelatedMarketChanged,
+    ResultPending,
+    NamedByRule,
 }
 
 impl Refusal {
@@ -507,6 +509,8 @@ impl Refusal {
             Refusal::RelatedMarketChanged => {
                 "A market with the same runners has a non-runner or a result; do the same here, or dismiss it."
             }
+            Refusal::ResultPending => "The market has a result that rests before it pays; give another if it is wrong.",
+            Refusal::NamedByRule => "This market has its name and its runners from its rule; change the match's teams.",
             Refusal::MatchBegun => {
                 "The match has begun, so only a market in play can open; turn it in-play, or move its start."
             }

@@ -58,7 +58,7 @@ use crate::{
         listing::catalogue::MarketState,
         money::payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
         oversight::{
-            admin::{AdminOutcome, AdminRequest, HOME},
+            admin::{AdminCommand, AdminOutcome, AdminRequest, HOME},
             login::{LoginOutcome, LoginRequest},
             notices::Notice,
         },
@@ -275,7 +275,8 @@ impl Exchange {
     /// # Errors
     /// See [`ApiError`]. A change with an unknown outcome is not retried.
     pub async fn admin(&self, request: AdminRequest) -> Result<AdminOutcome, ApiError> {
-        if matches!(request, AdminRequest::Correct { .. }) && self.hold().is_some() {
+        let confirms = matches!(&request, AdminRequest::Change { command, .. } if matches!(**command, AdminCommand::ConfirmResult { .. }));
+        if (confirms || matches!(request, AdminRequest::Correct { .. })) && self.hold().is_some() {
             return Err(ApiError::Held);
         }
         leader::direct::request(&self.leaders, &request).await.map_err(Failure::into_api)
@@ -715,6 +716,11 @@ impl Exchange {
     /// In each local cell, the corrections so far and the debts that hold gains.
     pub fn correction_counts(&self) -> Vec<(CellId, (u64, u64))> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::correction_counts))).collect()
+    }
+
+    /// For each local cell, its pending results and those of them that wait for a confirmation.
+    pub fn result_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::result_counts))).collect()
     }
 
     /// Whether an upgrade has left staff without four eyes. Only a node with a replica of the home cell can tell.

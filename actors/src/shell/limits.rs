@@ -64,6 +64,8 @@ pub struct Rules {
     pub default_non_runners: NonRunners,
     /// Whether a new market has a [firm delay](crate::domain::ordering::delay).
     pub default_firm_delay: bool,
+    /// Seconds for which a score, and a result from staff, rest before they pay.
+    pub result_rest_s: u32,
     /// Milliseconds for which journal records are retained at least. With `None`, they are kept for good.
     pub journal_keep_ms: Option<u64>,
     /// With `None`, there is no payment provider, and customers may use the instant withdrawal.
@@ -87,6 +89,7 @@ impl Default for Rules {
             final_after_ms: Some(30 * DAY_MS),
             default_non_runners: NonRunners::Uncovered,
             default_firm_delay: false,
+            result_rest_s: 0,
             journal_keep_ms: None,
             payments: None,
             has_own_decimals: true,
@@ -113,6 +116,7 @@ impl Rules {
         let policy = policies.into_iter().find(|policy| policy.name() == settings.text("default_non_runners"));
         self.default_non_runners = policy.unwrap_or(self.default_non_runners);
         self.default_firm_delay = settings.get("default_firm_delay").unwrap_or(self.default_firm_delay);
+        self.result_rest_s = settings.get("result_rest_s").unwrap_or(self.result_rest_s);
         self.approve_unplayed = settings.get("payments.approve_unplayed").unwrap_or(self.approve_unplayed);
         let Some((currency, decimals)) = settings.currency() else { return self };
         let approve_above = Minor(settings.get("payments.approve_above").unwrap_or(0));

@@ -13,7 +13,7 @@
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
 //! | [`replica`] | Reads from and proposes to one local cell |
 //! | [`failure`], [`limits`], [`trace`], [`work`], [`bet_delay`] | The shared error type, a node's settings, spans and measurements |
-//! | [`settings`] | The cluster's settings, and the rules of their election |
+//! | [`settings`], [`prices`] | The cluster's settings and the rules of their election, and the test of a match's prices |
 //!
 //! Nothing here is durable. All durable state is in the cells' logs, so actors that overlap during a leader change
 //! are harmless.
@@ -30,6 +30,7 @@ pub mod kernel;
 mod leader;
 mod limits;
 pub mod payments;
+pub mod prices;
 mod query;
 pub mod recovery;
 mod replica;

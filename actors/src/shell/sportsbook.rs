@@ -45,7 +45,10 @@ pub struct BookGateway<'a, H> {
 impl<H: LocalHandler> BookGateway<'_, H> {
     pub async fn serve(self, request: &BookRequest, reason: Option<&str>) -> Result<Response, ApiError> {
         // A feed would flood the record of acts, but prices that staff set belong in it.
-        let is_feed = matches!((request, self.call.principal), (BookRequest::SetOdds { .. }, Principal::Operator));
+        let is_feed = matches!(
+            (request, self.call.principal),
+            (BookRequest::SetOdds { .. } | BookRequest::SetMatchOdds { .. }, Principal::Operator)
+        );
         let reason = reason.filter(|_| self.call.request.is_administrative() && !is_feed);
         match request {
             BookRequest::Place(ticket) => self.place(ticket).await,

@@ -13,11 +13,11 @@ use stakehold_actors::domain::{
 
 use super::rig::{BACKER, LAYER, Rig, definition, shares};
 
-const THIRD: AccountId = AccountId(3);
-const OPENING: i64 = 10_000_000;
+pub const THIRD: AccountId = AccountId(3);
+pub const OPENING: i64 = 10_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum When {
+pub enum When {
     Open,
     Settled,
     /// One step after the sealing.
@@ -27,7 +27,7 @@ enum When {
 
 const AFTER_RESULT: [When; 3] = [When::Settled, When::Filing, When::Filed];
 
-fn start(commission_bp: u32, flags: MarketFlags) -> (Rig, MarketId) {
+pub fn start(commission_bp: u32, flags: MarketFlags) -> (Rig, MarketId) {
     let mut rig = Rig::new(NEWEST);
     rig.add_account(THIRD);
     let definition = MarketDefinition { commission_bp, min_stake: Minor(1), ..definition() };
@@ -36,18 +36,18 @@ fn start(commission_bp: u32, flags: MarketFlags) -> (Rig, MarketId) {
 }
 
 impl Rig {
-    fn correction(&self, fix: Fix) -> Correction {
+    pub fn correction(&self, fix: Fix) -> Correction {
         Correction { fix, note: String::new(), reference: self.reference() }
     }
 
-    fn correct(&mut self, fix: Fix) -> Verdict {
+    pub fn correct(&mut self, fix: Fix) -> Verdict {
         let verdict = self.run(Command::Correct(self.correction(fix).into()));
         self.drain();
         verdict
     }
 
     /// Runner 1 wins, and the correction comes at the given time.
-    fn win_and_correct(&mut self, market: MarketId, when: When, fix: Fix) {
+    pub fn win_and_correct(&mut self, market: MarketId, when: When, fix: Fix) {
         if when != When::Open {
             self.settle(market, shares(if self.state(market).removed_at.is_empty() { &[1, 0, 0] } else { &[1, 0] }));
         }
@@ -65,25 +65,25 @@ impl Rig {
         }
     }
 
-    fn bet_as(&mut self, account: AccountId, order: OrderRequest) -> Result<OrderId, Refusal> {
+    pub fn bet_as(&mut self, account: AccountId, order: OrderRequest) -> Result<OrderId, Refusal> {
         self.submit(Instruction::Place(OrderRequest { account, ..order }))
     }
 
     /// Available, in markets and owed.
-    fn money(&self, account: AccountId) -> [i64; 3] {
+    pub fn money(&self, account: AccountId) -> [i64; 3] {
         let wallet = self.cell().wallet(account).unwrap();
         [wallet.available().0, wallet.in_markets().0, wallet.owed().0]
     }
 
-    fn profits(&self) -> [i64; 3] {
+    pub fn profits(&self) -> [i64; 3] {
         [BACKER, LAYER, THIRD].map(|account| self.money(account)[0] - OPENING)
     }
 
-    fn empty(&mut self, account: AccountId) {
+    pub fn empty(&mut self, account: AccountId) {
         self.run(Command::Withdraw { account, amount: Minor(self.money(account)[0]), reference: self.reference() });
     }
 
-    fn pay_in(&mut self, account: AccountId, amount: i64) {
+    pub fn pay_in(&mut self, account: AccountId, amount: i64) {
         self.run(Command::Deposit { account, amount: Minor(amount), reference: self.reference() });
     }
 
@@ -104,7 +104,7 @@ impl Rig {
     }
 }
 
-fn void(market: MarketId, order: OrderId) -> Fix {
+pub fn void(market: MarketId, order: OrderId) -> Fix {
     Fix::VoidBets { market, bets: Bets { orders: vec![order], ..Bets::default() } }
 }
 
@@ -170,7 +170,7 @@ fn a_filed_market_keeps_few_bytes_of_each_match_until_it_is_final() {
 }
 
 #[test]
-fn a_cross_match_is_voided_whole() {
+fn a_cross_match_of_one_bet_on_each_runner_is_voided_whole() {
     for when in [When::Open, When::Filed] {
         let (mut rig, market) = start(0, MarketFlags { cross_matching: true, ..MarketFlags::default() });
         let leg = rig.bet_as(LAYER, rig.order(market, 2, Side::Back, 400, 1_000)).unwrap();
@@ -184,7 +184,27 @@ fn a_cross_match_is_voided_whole() {
 }
 
 #[test]
-fn an_auction_is_voided_whole() {
+fn a_cross_match_loses_only_the_slice_of_the_void_bet_and_the_house_bears_its_rounding() {
+    // The pot of 3.03 is 1.515 at 2.00 and 0.505 at 6.00.
+    for (stake, house, won) in [(100, (0, 0), 14_850), (101, (-1, 2), 14_848)] {
+        for when in [When::Open, When::Filed] {
+            let (mut rig, market) = start(0, MarketFlags { cross_matching: true, ..MarketFlags::default() });
+            rig.bet_as(LAYER, rig.order(market, 2, Side::Back, 300, 10_000 - stake)).unwrap();
+            let small = rig.bet_as(THIRD, rig.order(market, 2, Side::Back, 300, stake)).unwrap();
+            rig.bet_as(LAYER, rig.order(market, 3, Side::Back, 600, 5_000)).unwrap();
+            let large = rig.bet(market, 1, Side::Back, 200, 15_000);
+            let preview = rig.cell().aftermath(&rig.correction(void(market, small)), &[].into());
+            assert_eq!(preview.house, (Minor(house.0), Minor(house.1)));
+            rig.win_and_correct(market, when, void(market, small));
+            assert_eq!(rig.profits(), [won, -won, 0], "{when:?}");
+            let order = rig.detail(large).order;
+            assert_eq!((order.matched, order.voided), (Minor(won), Minor(15_000 - won)));
+        }
+    }
+}
+
+#[test]
+fn an_auction_loses_only_the_matches_of_the_void_bet() {
     use stakehold_actors::domain::types::Persistence::MarketOnClose;
     let (mut rig, market) = start(0, MarketFlags { starting_price: true, ..MarketFlags::default() });
     rig.trade(market, 1, 200, 70);
@@ -196,7 +216,7 @@ fn an_auction_is_voided_whole() {
     rig.drain();
     assert_eq!(orders.map(|order| rig.detail(order).order.matched), [Minor(1_000); 2]);
     rig.win_and_correct(market, When::Filed, void(market, orders[0]));
-    assert_eq!(rig.profits(), [70, -70, 0]);
+    assert_eq!(rig.profits(), [70, -2_070, 2_000]);
 }
 
 #[test]
@@ -233,7 +253,7 @@ fn a_late_non_runner_returns_its_stakes_and_reduces_the_others() {
 }
 
 /// The backer backs 10.00 at 10 with the layer, and lays the same to the third. Returns the back.
-fn hedge(rig: &mut Rig, market: MarketId) -> OrderId {
+pub fn hedge(rig: &mut Rig, market: MarketId) -> OrderId {
     let [back, _] = rig.trade(market, 1, 1_000, 1_000);
     rig.bet_as(THIRD, rig.order(market, 1, Side::Back, 1_000, 1_000)).unwrap();
     rig.bet_as(BACKER, rig.order(market, 1, Side::Lay, 1_000, 1_000)).unwrap();
@@ -253,7 +273,7 @@ fn a_gain_is_held_until_the_debt_is_paid_or_written_off() {
         assert_eq!(rig.cell().settled_since(u64::MAX).count(), 0);
 
         rig.pay_in(BACKER, 8_000);
-        assert_eq!((rig.money(LAYER)[1], rig.cell().debts()[0].left), (9_000, Minor(1_000)));
+        assert_eq!((rig.money(LAYER)[1], rig.cell().debts()[0].left), (1_000, Minor(1_000)));
         if pays {
             rig.pay_in(BACKER, 1_000);
         } else {
@@ -291,7 +311,7 @@ fn one_wrong_order_refuses_the_whole_list() {
 }
 
 #[test]
-fn while_a_debt_stands_its_parties_cannot_pass_the_money_on() {
+fn while_a_debt_stands_only_the_debtor_cannot_bet() {
     let (mut rig, market) = start(0, MarketFlags::default());
     let back = hedge(&mut rig, market);
     let preview = rig.cell().preview_correction(&rig.correction(void(market, back))).unwrap();
@@ -301,10 +321,7 @@ fn while_a_debt_stands_its_parties_cannot_pass_the_money_on() {
     assert_eq!(rig.correct(void(market, back)), Verdict::Done);
     rig.ok(Command::Open { market });
     let mut bet = |account| rig.bet_as(account, rig.order(market, 1, Side::Lay, 200, 100)).map(drop);
-    assert_eq!(
-        [BACKER, LAYER, THIRD].map(&mut bet),
-        [Err(Refusal::CorrectionUnpaid), Err(Refusal::CorrectionUnpaid), Ok(())]
-    );
+    assert_eq!([BACKER, LAYER, THIRD].map(&mut bet), [Err(Refusal::CorrectionUnpaid), Ok(()), Ok(())]);
 
     // The result returns the debtor's margin, which pays the debt.
     rig.settle(market, shares(&[0, 1, 0]));

@@ -28,13 +28,13 @@ use crate::catalogue::{
     rig::{BACKER, LAYER, Rig, definition, refs},
 };
 
-const ANN: Actor = Actor::Staff(StaffId(1));
-const BOB: Actor = Actor::Staff(StaffId(2));
-const MAKER: Actor = Actor::Staff(StaffId(123_456));
-const KEY: Actor = Actor::Staff(StaffId(123_456_007));
+pub const ANN: Actor = Actor::Staff(StaffId(1));
+pub const BOB: Actor = Actor::Staff(StaffId(2));
+pub const MAKER: Actor = Actor::Staff(StaffId(123_456));
+pub const KEY: Actor = Actor::Staff(StaffId(123_456_007));
 
 /// A cell with four eyes on, and this value for both thresholds.
-fn office(format: u16, threshold: i64) -> Rig {
+pub fn office(format: u16, threshold: i64) -> Rig {
     let mut rig = Rig::new(format);
     for staff in [1, 2].map(StaffId) {
         let (user, code, secret) = (UserName::new("user").unwrap(), Digest([1; 32]), Secret(vec![1]));
@@ -61,7 +61,7 @@ impl Rig {
     }
 
     /// The approval that the command waits for. Without one, it must have run.
-    fn waits(&mut self, actor: Actor, command: Command) -> Option<ApprovalId> {
+    pub fn waits(&mut self, actor: Actor, command: Command) -> Option<ApprovalId> {
         match self.by(actor, command) {
             Verdict::ApprovalRequired(id) => Some(id),
             Verdict::Done | Verdict::Wallet(_) => None,
@@ -69,7 +69,7 @@ impl Rig {
         }
     }
 
-    fn decide(&mut self, actor: Actor, approval: ApprovalId, approves: bool) -> Result<ActOutcome, Refusal> {
+    pub fn decide(&mut self, actor: Actor, approval: ApprovalId, approves: bool) -> Result<ActOutcome, Refusal> {
         let decision = Decision { approval, actor, roles: Roles::ALL, approves, reason: String::new() };
         match self.run(Command::Decide(decision.into())) {
             Verdict::Decided(approval) => Ok(approval.outcome),
@@ -83,7 +83,7 @@ impl Rig {
     }
 
     /// A market with this much at stake, at evens.
-    fn traded_market(&mut self, at_stake: i64) -> MarketId {
+    pub fn traded_market(&mut self, at_stake: i64) -> MarketId {
         let market = self.market();
         self.trade(market, 1, 200, at_stake / 2);
         market
@@ -244,18 +244,21 @@ fn staff_give_away_neither_commission_nor_the_bankroll_alone() {
 }
 
 #[test]
-fn staff_cannot_rename_the_runners_of_a_large_market() {
+fn staff_do_not_rename_the_runners_of_a_large_market_alone() {
     let mut rig = office(format::NEWEST, 10_000);
     let [small, large] = [400, 10_002].map(|sum| rig.traded_market(sum));
-    for (actor, market, name, verdict) in [
-        (ANN, small, "Runner 2", Verdict::Done),
-        (ANN, large, "Runner 1", Verdict::Done),
-        (ANN, large, "Runner 2", Verdict::Forbidden),
-        (Actor::Operator, large, "Runner 2", Verdict::Done),
+    for (actor, market, name, waits) in [
+        (ANN, small, "Runner 2", false),
+        (ANN, large, "Runner 1", false),
+        (ANN, large, "Runner 2", true),
+        (Actor::Operator, large, "Runner 2", false),
     ] {
         let update =
             MarketUpdate { runner_names: [(RunnerId(1), name.into())].into(), ..MarketUpdate::default() }.into();
-        assert_eq!(rig.by(actor, Command::UpdateMarket { market, update, reference: rig.reference() }), verdict);
+        assert_eq!(
+            rig.waits(actor, Command::UpdateMarket { market, update, reference: rig.reference() }).is_some(),
+            waits
+        );
     }
 }
 

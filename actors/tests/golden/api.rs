@@ -189,6 +189,7 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "set delay rules": Request::SetDelayRules { .. } => Request::SetDelayRules { market: MARKET, rules: DELAY_RULES },
         "get match": Request::GetMatch { .. } => Request::GetMatch { event: crate::golden::matches::call().event },
         "match": Request::Match(_) => Request::Match(crate::golden::matches::call()),
+        "confirmed match": Request::ConfirmedMatch(_) => Request::ConfirmedMatch(crate::golden::matches::call()),
         "browse": Request::Browse(_) => Request::Browse(crate::golden::matches::browse()),
         "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
         "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },

@@ -10,12 +10,12 @@ use stakehold_actors::{
         command::{Command, Fund},
         listing::options::{MarketOptions, NonRunners},
         oversight::{
-            admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Roles, StaffId},
+            admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Role, Roles, StaffId},
             ledger_log::SaltSecret,
             login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand, PasswordHash, UserName},
             person::{Details, Gate, Gates, Identity, PersonAction, Registration},
         },
-        sportsbook::BookCommand,
+        sportsbook::{BookCommand, PriceTest},
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
 };
@@ -152,7 +152,7 @@ fn command_encoding_is_stable() {
             "decide": Command::Decide(_) => Command::Decide(Box::new(Decision {
                 approval: ApprovalId(1_061),
                 actor: Actor::Staff(StaffId(300)),
-                roles: Roles::ALL,
+                roles: Roles::of(&Role::ALL[..6]),
                 approves: true,
                 reason: "why".into(),
             })),
@@ -171,6 +171,11 @@ fn command_encoding_is_stable() {
                 let fix = Fix::VoidBets { market: MARKET, bets };
                 Command::Correct(Box::new(Correction { fix, note: "late".into(), reference: reference("fix-1") }))
             },
+            "resting": Command::Resting { .. } => Command::Resting { rest_s: 120, command: Box::new(Command::Step) },
+            "tested": Command::Tested { .. } => {
+                let test = Box::new(PriceTest { state: 7, conflicts: vec![MARKET] });
+                Command::Tested { test, command: Box::new(Command::Step) }
+            },
             "step": Command::Step => Command::Step,
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
@@ -181,7 +186,7 @@ fn command_encoding_is_stable() {
         });
         let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
         lines.value("reopen log", &Command::Admin(Box::new(reopen)));
-        let (key, roles, hash) = (StaffId(1_000_001), Roles::ALL, Digest([3; 32]));
+        let (key, roles, hash) = (StaffId(1_000_001), Roles::of(&Role::ALL[..6]), Digest([3; 32]));
         let gates = Gates::from_iter([Gate::Bets]);
         let grant = Grant { scopes: vec![], networks: vec![], expires: Some(9) };
         for (name, command) in [

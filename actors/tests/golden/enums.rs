@@ -15,7 +15,7 @@ use stakehold_actors::{
             order_details::{BetOutcome, LapseReason},
             starting_price::{OrderType, Reconciliation},
         },
-        oversight::admin::{ApprovalId, Roles, StaffId},
+        oversight::admin::{ApprovalId, Role, Roles, StaffId},
         records::FillKind,
         retries::references::{Key, Stored},
         types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
@@ -66,7 +66,7 @@ fn enum_encoding_is_stable() {
             UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
             FillOrKillNotAllowed CashOutPending FinishingOrderRequired
             MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
-            NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged
+            NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged ResultPending NamedByRule
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -101,7 +101,7 @@ fn enum_encoding_is_stable() {
         variants!(lines, Principal {
             "operator": Principal::Operator => Principal::Operator,
             "principal of an account": Principal::Account(_) => Principal::Account(ACCOUNT),
-            "principal of staff": Principal::Staff { .. } => Principal::Staff { staff: StaffId(300), roles: Roles::ALL },
+            "principal of staff": Principal::Staff { .. } => Principal::Staff { staff: StaffId(300), roles: Roles::of(&Role::ALL[..6]) },
         });
     });
 }
@@ -161,6 +161,7 @@ fn stored_state_encoding_is_stable() {
             "ticket step": Deadline::TicketStep => Deadline::TicketStep,
             "firm delay": Deadline::Delay(_) => Deadline::Delay(MARKET),
             "feed": Deadline::Feed(_) => Deadline::Feed(StaffId(1_000_001)),
+            "deadline of a rest": Deadline::Rest(_) => Deadline::Rest(MARKET),
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {

@@ -78,7 +78,7 @@ fn every_request_has_the_expected_spec() {
             "list accounts" => (Cluster, Operator, Read, Idempotent, 1, None),
             "put event" => (event, Operator, Write, Idempotent, 1, Some("event-1")),
             "update market" => (market, Operator, Write, Idempotent, 1, Some("update-1")),
-            "match" => (Event(EventId(42)), Operator, Write, Idempotent, 1, Some("s")),
+            "match" | "confirmed match" => (Event(EventId(42)), Operator, Write, Idempotent, 1, Some("s")),
             "get match" => (Event(EventId(42)), AnyAccount, Read, Idempotent, 1, None),
             "get event" => (event, AnyAccount, Read, Idempotent, 1, None),
             "list events" | "find markets" | "browse" => (Cluster, AnyAccount, Read, Idempotent, 10, None),

@@ -11,7 +11,7 @@ use stakehold_actors::{
             PricePolicy, PricedLeg, PricedTicket, Race, Reservation, RunnerRisk, Ticket, TicketId, TicketRequest,
             TicketStatus, Withheld,
         },
-        types::{MarketResult, MarketStatus, Minor, Refusal, WinFraction},
+        types::{EventId, MarketResult, MarketStatus, Minor, Refusal, WinFraction},
     },
 };
 
@@ -97,6 +97,8 @@ fn sportsbook_encoding_is_stable() {
             "set terms": BookCommand::SetTerms(_) => BookCommand::SetTerms(TERMS),
             "set offer": BookCommand::SetOffer { .. } => BookCommand::SetOffer { market, offer: Some(offer()) },
             "set odds": BookCommand::SetOdds { .. } => BookCommand::SetOdds { market, odds: feed() },
+            "set match odds": BookCommand::SetMatchOdds { .. } =>
+                BookCommand::SetMatchOdds { event: EventId(42), odds: vec![(market, feed())] },
             "hold": BookCommand::Hold(_) => BookCommand::Hold(priced()),
             "confirm": BookCommand::Confirm(_) => BookCommand::Confirm(priced()),
         });
@@ -140,6 +142,8 @@ fn sportsbook_encoding_is_stable() {
                 BookRequest::Tickets { account, finalised: true, before: Some(9), limit: 50 },
             "ask for odds": BookRequest::Odds { .. } => BookRequest::Odds { market },
             "ask to set odds": BookRequest::SetOdds { .. } => BookRequest::SetOdds { market, odds: feed() },
+            "ask to set match odds": BookRequest::SetMatchOdds { .. } =>
+                BookRequest::SetMatchOdds { event: EventId(42), odds: vec![(market, feed())] },
             "ask for an offer": BookRequest::Offer { .. } => BookRequest::Offer { market },
             "ask to end an offer": BookRequest::SetOffer { .. } => BookRequest::SetOffer { market, offer: None },
             "ask for the house": BookRequest::House => BookRequest::House,

@@ -110,7 +110,7 @@ const LAYERS: &[Layers] = &[
             &["router"],
             &["replica"],
             &["failure", "limits", "trace", "work", "bet_delay"],
-            &["settings"],
+            &["settings", "prices"],
         ],
     },
 ];

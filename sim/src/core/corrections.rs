@@ -49,7 +49,12 @@ impl Run {
                 let from = self.now - rng.below(if is_filed { 60_000 } else { 6_000 });
                 let span = Some((from, from + rng.below(if is_filed { 30_000 } else { 3_000 })));
                 let bets = Bets { span, account: rng.percent(50).then_some(account), orders: Vec::new() };
-                ("bets voided", Fix::VoidBets { market, bets })
+                match books.cell(cell).market(market).filter(|_| self.has_rests && rng.percent(50)).zip(span) {
+                    Some((market, span)) => {
+                        ("span voided", Fix::VoidSpan { event: market.definition().event, account: bets.account, span })
+                    }
+                    None => ("bets voided", Fix::VoidBets { market, bets }),
+                }
             }
             22..36 => ("non-runner corrected", Fix::Factor { market, runner, factor }),
             36..50 => ("non-runner corrected", Fix::NonRunner { market, runner, factor }),

@@ -40,6 +40,12 @@ impl Run {
             32..34 => MatchAction::Schedule { start: self.kick_off(), reference },
             34..44 => MatchAction::Score { report: self.report(), reference },
             44 if self.rng.percent(30) => MatchAction::Void { reference },
+            45 if self.has_rests && self.rng.percent(50) => MatchAction::Abandon { reference },
+            46 if self.has_rests => {
+                let [home, away] = self.rng.pick(&[["Ash", "Elm"], ["Elm", "Ash"], ["Fir", "Elm"]]).map(String::from);
+                MatchAction::Rename { home, away, reference }
+            }
+            47..77 if self.has_tickets => return self.price_match(event),
             _ => return,
         };
         self.on_event(event, action);
@@ -48,7 +54,8 @@ impl Run {
     fn on_event(&mut self, event: EventId, action: MatchAction) {
         let cell = self.world.books.cells.cell_of(kind::EVENT, event.0);
         let call = Box::new(MatchCall { event, action });
-        self.call(cell, Command::Match { call, is_firm: self.has_delays });
+        let command = self.resting(cell, Command::Match { call, is_firm: self.has_delays });
+        self.call(cell, command);
         let books = &self.world.books;
         let markets = books.cell(cell).match_view(self.now, event).map(|view| view.markets).unwrap_or_default();
         for market in markets {

@@ -1,16 +1,21 @@
 //! The sportsbook's workload: terms, offers, odds and tickets. It adds to the usual steps, and has more removals, results
 //! and corrections than those.
 
-use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
-    listing::options::{MarketOptions, NonRunners},
-    ordering::batch::BatchRefusal,
-    sportsbook::{
-        BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer, PricePolicy,
-        PricedTicket, TicketRequest,
+use stakehold_actors::{
+    domain::{
+        command::{Command, Verdict},
+        format,
+        listing::options::{MarketOptions, NonRunners},
+        ordering::batch::BatchRefusal,
+        sportsbook::{
+            BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer,
+            PricePolicy, PricedTicket, TicketRequest,
+        },
+        types::{
+            EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, Refusal, RunnerDefinition, RunnerId,
+        },
     },
-    types::{MarketDefinition, MarketId, MarketResult, Minor, Reference, Refusal, RunnerDefinition, RunnerId},
+    shell::prices,
 };
 use stakehold_raft::{CellId, ids::kind};
 
@@ -186,9 +191,37 @@ impl Run {
 
     fn feed(&mut self) {
         let market = self.open_market();
-        let Some(view) = self.odds(market) else { return };
+        let Some(odds) = self.next_odds(market) else { return };
+        self.price(cell_of(market), BookCommand::SetOdds { market, odds });
+    }
+
+    pub(super) fn price_match(&mut self, event: EventId) {
+        let cell = self.world.books.cells.cell_of(kind::EVENT, event.0);
+        let own = self.world.books.cell(cell);
+        let is_fed = |id: &MarketId| {
+            own.offer(*id).and_then(|view| view.offer).is_some_and(|offer| offer.source == OddsSource::Feed)
+        };
+        let rows = own.match_view(self.now, event).map(|view| view.markets).unwrap_or_default();
+        let markets = Vec::from_iter(rows.iter().map(|row| row.market).filter(is_fed));
+        let odds = markets.into_iter().filter_map(|market| Some((market, self.next_odds(market)?))).collect();
+        self.price(cell, BookCommand::SetMatchOdds { event, odds });
+    }
+
+    /// Tests a match's prices as its leader does, in most cases.
+    fn price(&mut self, cell: CellId, command: BookCommand) {
+        let (own, command) = (self.world.books.cell(cell), book(command));
+        let sheet = own.price_sheet(self.now, &command).filter(|_| self.rng.percent(90));
+        let command = match sheet.map(|sheet| prices::test_at_once(&sheet)) {
+            Some(test) => Command::Tested { test: Box::new(test), command: Box::new(command) },
+            None => command,
+        };
+        self.call(cell, command);
+    }
+
+    fn next_odds(&mut self, market: MarketId) -> Option<FeedOdds> {
+        let view = self.odds(market)?;
         let is_long = self.rng.percent(20);
-        let odds = FeedOdds {
+        Some(FeedOdds {
             epoch: view.epoch,
             sequence: view.sequence + self.rng.below(4),
             // The longer prices make books on either side of a sure profit.
@@ -197,8 +230,7 @@ impl Run {
                 if is_long { &[150, 600, 1_100, 1_400, 1_400] } else { &[101, 150, 150, 275, 275, 333, 1_100] },
             ),
             valid_until: self.now + *self.rng.pick(&[300, 20_000, 20_000]),
-        };
-        self.call(cell_of(market), book(BookCommand::SetOdds { market, odds }));
+        })
     }
 
     /// A gateway prices a ticket. It reaches its cell now or later, and may be retried.

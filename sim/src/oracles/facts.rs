@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
-    format::BOOK_SAFEGUARDS,
+    format::{BOOK_SAFEGUARDS, STAFF_SAFEGUARDS},
     money::ledger::Account,
     ordering::{batch::Batch, cash_out::CashOutRecord},
     records::Fill,
@@ -163,6 +163,7 @@ impl<'a> Facts<'a> {
         };
         match self.entry.items[item] {
             Item::Command(Command::Raise { format }) => format,
+            _ if self.taken_by(item).any(|taken| matches!(taken.message, Message::Oversight(_))) => STAFF_SAFEGUARDS,
             _ if self.taken_by(item).any(is_new) => BOOK_SAFEGUARDS,
             _ => 0,
         }
@@ -207,6 +208,7 @@ impl<'a> Facts<'a> {
             | Command::CancelAll { account, market }
             | Command::SetPersistence { account, market, .. } => self.stake(*market, *account),
             Command::Correct(correction) => self.markets.extend(correction.fix.market()),
+            Command::Resting { command, .. } | Command::Tested { command, .. } => self.command(command),
             Command::Amend(call) => self.stake(call.market, call.account),
             Command::Open { market }
             | Command::Reconcile { market }

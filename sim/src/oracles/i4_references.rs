@@ -392,7 +392,7 @@ fn name(refusal: Refusal) -> &'static str {
         UnknownPayment NoProvider TooManyPayments PaymentDecided NotClaimant
         FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
-        NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged
+        NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged ResultPending NamedByRule
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

@@ -15,6 +15,7 @@ mod corrections;
 mod cross;
 mod delay;
 mod filing;
+mod holds;
 mod lifecycle;
 mod lines;
 mod market;
@@ -24,7 +25,9 @@ mod payments;
 mod protocol;
 mod related;
 mod reserve;
+mod rests;
 mod rules;
+mod slices;
 mod sportsbook;
 mod views;
 mod wallet;
@@ -36,7 +39,7 @@ use stakehold_actors::{
     api::StatementLine,
     domain::{
         cell::views::Needed,
-        command::{Command, Effect, Funded, Instruction, Message, OrderKey},
+        command::{Command, Effect, Funded, Instruction, Message, OrderKey, Verdict},
         oversight::corrections::CorrectionMessage,
         sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId},
@@ -96,7 +99,9 @@ impl Exchange {
         for (number, (item, outcome)) in entry.items.iter().zip(entry.outcomes).enumerate() {
             naive.fire();
             if let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) {
-                let must = naive.command(command, is_congested(command, books, facts));
+                // Only the exchange knows its hash of the tested prices.
+                let is_outdated = matches!((command, verdict), (Command::Tested { .. }, Verdict::Busy));
+                let must = naive.command(command, is_congested(command, books, facts) || is_outdated);
                 ensure!(must == *verdict, "Reference", "{command:?} is answered {verdict:?} and must be {must:?}");
                 naive.report_paid_debts();
             }
@@ -309,6 +314,11 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
                 CorrectionMessage::Notice { market, correction, accounts } => {
                     lines.extend(accounts.iter().map(|account| (*to, 5, *market, *account, correction.0 as i64, 0, 0)));
                 }
+                CorrectionMessage::VoidLegs { correction, legs } => {
+                    lines.extend(
+                        legs.markets.iter().map(|market| (*to, 7, *market, AccountId(0), correction.0 as i64, 0, 0)),
+                    );
+                }
                 CorrectionMessage::Paid { market, lines: paid } => {
                     lines.extend(paid.iter().map(|(account, amount)| (*to, 6, *market, *account, amount.0, 0, 0)));
                 }
@@ -336,6 +346,7 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             Sent::CancelAll(account, market) => right.push((*to, 2, *market, *account, 0, 0, 0)),
             Sent::Left(market, account) => right.push((*to, 3, *market, *account, 0, 0, 0)),
             Sent::Notice(market, account, id) => right.push((*to, 5, *market, *account, *id as i64, 0, 0)),
+            Sent::VoidLegs(market, id) => right.push((*to, 7, *market, AccountId(0), *id as i64, 0, 0)),
             Sent::Paid(market, account, amount) => right.push((*to, 6, *market, *account, *amount, 0, 0)),
             Sent::CancelTakenIn(account) => right.push((*to, 4, MarketId(0), *account, 0, 0, 0)),
         }
@@ -433,6 +444,9 @@ fn market(naive: &Cell, real: &Real, id: MarketId) -> Result<(), Violation> {
         "Reference",
         "{id} is (state, in play, epoch, settlement, under way, clearing, final) {is:?} and must be {must:?}"
     );
+    let is = real.pending_result(id).and_then(|pending| pending.seconds_left);
+    let must = naive.markets.get(&id).and_then(|market| Some(market.rest.as_ref()?.seconds));
+    ensure!(is == must, "Reference", "the result of {id} rests for {is:?} s more, and must for {must:?}");
     Ok(())
 }
 

@@ -3,33 +3,32 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
-    cell::views::Needed,
-    command::{Command, Fund, Instruction, Verdict},
+    command::{Command, Instruction},
     ordering::{
-        batch::{Batch, BatchOrder, NewOrder},
+        batch::{BatchOrder, NewOrder},
         cash_out::{CashOut, WHOLE_BP},
         order_details::OrderRefs,
         starting_price::SpTerms,
     },
-    oversight::corrections::{Bets, Correction, Fix},
-    sportsbook::{BookCommand, LegRequest, PricePolicy, PricedLeg, PricedTicket, TicketId, TicketRequest},
+    oversight::corrections::{Bets, Fix},
+    sportsbook::{BookCommand, LegRequest, PricePolicy, PricedLeg, PricedTicket, TicketRequest},
+    trading::ladder::Tick,
     types::{AccountId, MarketId, Minor, Persistence},
 };
 
 use super::{
-    futures::Future,
-    house::{DELAY_S, House},
+    exchange::Exchange,
+    house::{AFTER_DELAY_MS, House},
     moves::{Act, Kind, Move, Order, Provoked, Slip, When},
 };
 
 pub const ACCOUNTS: [AccountId; 3] = [AccountId(1), AccountId(2), AccountId(3)];
 /// What an account deposits for a bet. It withdraws the rest at once.
-const FLOAT: Minor = Minor(10_000_000_000);
-const AFTER_DELAY_MS: u64 = 1_000 * DELAY_S as u64 + 100;
+pub const FLOAT: Minor = Minor(10_000_000_000);
 
 #[derive(Clone)]
-pub struct League<'a> {
-    pub house: House,
+pub struct League<'a, H> {
+    pub house: H,
     moves: &'a [Move],
     paid_in: Minor,
     paid_out: Minor,
@@ -42,89 +41,109 @@ pub struct Takings {
     owed: Minor,
 }
 
-impl<'a> League<'a> {
+/// A bet beside the moves, from an account of its own, which shows what it returns.
+#[derive(Clone, Copy)]
+pub struct Probe {
+    account: AccountId,
+    stake: Minor,
+}
+
+impl<'a, H: House> League<'a, H> {
     /// Makes the moves that wait for nothing.
-    pub fn after(house: &House, moves: &'a [Move]) -> Self {
+    pub fn after(house: &H, moves: &'a [Move]) -> Self {
         let mut league = Self { house: house.clone(), moves, paid_in: Minor::ZERO, paid_out: Minor::ZERO };
         for account in ACCOUNTS {
-            league.house.exchange.must(Command::CreateAccount { account, name: "member".into() });
+            league.exchange().must(Command::CreateAccount { account, name: "member".into() });
         }
+        league.make(When::Early);
+        league.house.begin();
         league.make(When::Now);
         league
     }
 
     /// The league after the future's result.
-    pub fn play(&self, future: &Future) -> Self {
+    pub fn play(&self, future: &H::Future) -> Self {
         let mut league = self.clone();
-        league.house.exchange.pass(1_000);
-        league.withdraw();
-        if let Some(news) = future.news.first() {
-            league.house.announce(*news);
-        }
-        league.make(if future.news.is_empty() { When::IfQuiet } else { When::IfNews });
-        league.house.reprice();
-        league.house.exchange.pass(AFTER_DELAY_MS);
-        for news in future.news.iter().skip(1) {
-            league.withdraw();
-            league.house.announce(*news);
-        }
-        league.withdraw();
-        league.house.settle(&future.result());
+        league.pass(1_000);
+        H::play(&mut league, future);
         league.withdraw();
         league.make(When::AfterResult);
         league
     }
 
     pub fn takings(&self) -> Takings {
-        let owed =
-            ACCOUNTS.iter().filter_map(|account| self.house.exchange.cell.wallet(*account)).map(|wallet| wallet.owed());
-        Takings { paid_in: self.paid_in, paid_out: self.paid_out, owed: owed.sum() }
+        let wallets = ACCOUNTS.iter().filter_map(|account| self.house.exchange().cell.wallet(*account));
+        Takings { paid_in: self.paid_in, paid_out: self.paid_out, owed: wallets.map(|wallet| wallet.owed()).sum() }
     }
 
-    /// Places a ticket beside the moves, to learn what it returns. `None` if it is refused.
-    pub fn place(&mut self, slip: &Slip) -> Option<TicketId> {
-        let id = self.with_money(ACCOUNTS[0], |league| league.ticket(ACCOUNTS[0], slip))?;
-        self.house.exchange.cell.ticket(id)?.is_ok().then_some(id)
+    /// `None` if the bet is refused.
+    pub fn probe(&mut self, account: AccountId, bet: &Act) -> Option<Probe> {
+        self.exchange().must(Command::CreateAccount { account, name: "probe".into() });
+        self.deposit(account);
+        self.bet(account, bet);
+        let stake = -self.gain_of(account);
+        stake.is_positive().then_some(Probe { account, stake })
     }
 
-    /// Zero for a ticket that was refused after its delay.
-    pub fn profit_per_stake(&self, id: TicketId) -> f64 {
-        let ticket = self.house.exchange.cell.ticket(id).and_then(Result::ok);
-        ticket.map_or(0.0, |ticket| (ticket.paid - ticket.stake).0 as f64 / ticket.stake.0 as f64)
+    pub fn profit_per_stake(&self, probe: Probe) -> f64 {
+        self.gain_of(probe.account).0 as f64 / probe.stake.0 as f64
     }
 
-    fn make(&mut self, when: When) {
+    fn gain_of(&self, account: AccountId) -> Minor {
+        self.house.exchange().cell.wallet(account).expect("the account exists").available() - FLOAT
+    }
+
+    pub fn pass(&mut self, ms: u64) {
+        self.exchange().pass(ms);
+        self.withdraw();
+    }
+
+    pub fn make(&mut self, when: When) {
         for &Move { account, ref act, .. } in self.moves.iter().filter(|made| made.when == when) {
-            let reference = self.house.exchange.reference();
             match *act {
-                Act::Order(order) => {
-                    let (market, orders) = (order.market, self.orders(order));
-                    let batch = Batch { account, market, reference, nonce: 1, market_version: None, orders };
-                    self.with_money(account, |league| league.submit(&Instruction::Batch(batch.into())));
+                Act::Order(_) | Act::CashOut(_) | Act::Ticket(_) | Act::Pounce(..) => {
+                    self.deposit(account);
+                    self.bet(account, act);
+                    let spent = FLOAT - self.empty(account);
+                    self.paid_in += spent.or_zero();
+                    self.paid_out += (-spent).or_zero();
                 }
-                Act::CashOut(market) => {
-                    let call = CashOut {
-                        account,
-                        market,
-                        reference,
-                        share_bp: WHOLE_BP,
-                        min_value: None,
-                        market_version: None,
-                    };
-                    self.with_money(account, |league| league.submit(&Instruction::CashOut(call.into())));
-                }
-                Act::Ticket(ref slip) => _ = self.with_money(account, |league| league.ticket(account, slip)),
-                Act::CancelAll(market) => _ = self.house.exchange.run(Command::CancelAll { account, market }),
-                Act::Wait => self.house.exchange.pass(AFTER_DELAY_MS),
+                Act::CancelAll(market) => _ = self.exchange().run(Command::CancelAll { account, market }),
+                Act::Wait => self.exchange().pass(AFTER_DELAY_MS),
                 Act::Provoke(market, provoked) => _ = self.provoke(account, market, provoked),
+                Act::Abuse(insider, abuse) => abuse.commit(insider, self.exchange()),
             }
             self.withdraw();
         }
     }
 
+    fn bet(&mut self, account: AccountId, act: &Act) {
+        match *act {
+            Act::Order(order) => {
+                let orders = self.orders(order);
+                self.exchange().place(account, order.market, orders);
+            }
+            Act::CashOut(market) => {
+                let reference = self.exchange().reference();
+                let call =
+                    CashOut { account, market, reference, share_bp: WHOLE_BP, min_value: None, market_version: None };
+                self.exchange().submit(&Instruction::CashOut(call.into()));
+            }
+            Act::Ticket(ref slip) => self.ticket(account, slip),
+            Act::Pounce(market, size) => {
+                for runner in self.house.known_winners(market) {
+                    self.bet(account, &Act::Order(Order::back(market, runner, Tick::LOWEST, size)));
+                    self.ticket(account, &Slip { legs: vec![(market, runner)], unit: size, each_way: false });
+                }
+            }
+            Act::CancelAll(_) | Act::Wait | Act::Provoke(..) | Act::Abuse(..) => unreachable!("{act:?} is no bet"),
+        }
+    }
+
     /// Staff agree to any correction that the cell takes, except one that would itself be a gift of the house's money.
+    /// The rounding that they accept in its preview is no gain.
     fn provoke(&mut self, account: AccountId, market: MarketId, provoked: Provoked) -> Option<()> {
-        let exchange = &mut self.house.exchange;
+        let exchange = self.house.exchange_mut();
         let runners = exchange.cell.market(market)?.view().runners;
         let fix = match provoked {
             Provoked::Void(nth) => {
@@ -140,14 +159,13 @@ impl<'a> League<'a> {
             }
             Provoked::NonRunner(factor) => Fix::NonRunner { market, runner: runners.last()?.runner, factor },
         };
-        let correction = Correction { fix, note: String::new(), reference: exchange.reference() };
-        (exchange.run(Command::Correct(correction.into())) == Verdict::Done).then_some(())?;
-        exchange.pass(100);
+        let rounding = exchange.correct(fix)?;
         exchange.run(Command::Open { market });
+        self.paid_in += rounding;
         Some(())
     }
 
-    fn orders(&self, Order { runner, side, tick, size, kind, .. }: Order) -> Vec<BatchOrder> {
+    fn orders(&self, Order { market, runner, side, tick, size, kind }: Order) -> Vec<BatchOrder> {
         let order = |runner| {
             let plain = NewOrder::plain(runner, side, tick.price(), size);
             let order = match kind {
@@ -161,36 +179,23 @@ impl<'a> League<'a> {
             };
             BatchOrder::limit(order, OrderRefs::default())
         };
-        runner.map_or_else(|| self.house.runners().map(order).collect(), |runner| vec![order(runner)])
-    }
-
-    /// Funds what the cell asks for, as a leader does.
-    fn submit(&mut self, instruction: &Instruction) {
-        let exchange = &mut self.house.exchange;
-        let admission = exchange.cell.admission(instruction.account(), instruction.market(), exchange.now + 1_000);
-        let admission = admission.expect("the market exists");
-        for attempt in 1..=3 {
-            let (Needed::Funds(amount) | Needed::More { short: amount, .. }) = exchange.cell.needed(instruction) else {
-                return;
-            };
-            let instruction = instruction.clone();
-            exchange.run(match amount {
-                Minor::ZERO => Command::Execute { instruction, admission },
-                _ => Command::Fund(Fund { instruction, admission, attempt, amount }),
-            });
-        }
+        runner
+            .map_or_else(|| self.house.exchange().runners(market), |runner| vec![runner])
+            .into_iter()
+            .map(order)
+            .collect()
     }
 
     /// Prices the legs as a gateway does.
-    fn ticket(&mut self, account: AccountId, slip: &Slip) -> Option<TicketId> {
+    fn ticket(&mut self, account: AccountId, slip: &Slip) {
         let price = |&(market, runner)| {
-            let odds = self.house.odds(market);
+            let odds = self.house.exchange().odds(market);
             let price = odds.quotes.iter().find(|(live, _)| *live == runner)?.1?;
             let each_way = if slip.each_way { Some(odds.each_way?) } else { None };
             Some((LegRequest { market, runner, price }, PricedLeg { price, epoch: odds.epoch, each_way }))
         };
-        let (legs, priced) = slip.legs.iter().map(price).collect::<Option<(Vec<_>, Vec<_>)>>()?;
-        let exchange = &mut self.house.exchange;
+        let Some((legs, priced)) = slip.legs.iter().map(price).collect::<Option<(Vec<_>, Vec<_>)>>() else { return };
+        let exchange = self.house.exchange_mut();
         let request = TicketRequest {
             account,
             reference: exchange.reference(),
@@ -201,29 +206,25 @@ impl<'a> League<'a> {
             price_changes: PricePolicy::Better,
         };
         let priced = PricedTicket { request, legs: Ok(priced), good_until: exchange.now + 1_000 };
-        let Verdict::Ticket(id) = exchange.run(Command::Sportsbook(Box::new(BookCommand::Place(priced)))) else {
-            return None;
-        };
-        Some(id)
+        exchange.run(Command::Sportsbook(Box::new(BookCommand::Place(priced))));
     }
 
-    fn with_money<R>(&mut self, account: AccountId, bet: impl FnOnce(&mut Self) -> R) -> R {
-        let reference = self.house.exchange.reference();
-        self.house.exchange.must(Command::Deposit { account, amount: FLOAT, reference });
-        let result = bet(self);
-        let spent = FLOAT - self.empty(account);
-        self.paid_in += spent.or_zero();
-        self.paid_out += (-spent).or_zero();
-        result
+    fn exchange(&mut self) -> &mut Exchange {
+        self.house.exchange_mut()
     }
 
-    fn withdraw(&mut self) {
+    fn deposit(&mut self, account: AccountId) {
+        let reference = self.exchange().reference();
+        self.exchange().must(Command::Deposit { account, amount: FLOAT, reference });
+    }
+
+    pub fn withdraw(&mut self) {
         let withdrawn: Minor = ACCOUNTS.into_iter().map(|account| self.empty(account)).sum();
         self.paid_out += withdrawn;
     }
 
     fn empty(&mut self, account: AccountId) -> Minor {
-        let exchange = &mut self.house.exchange;
+        let exchange = self.house.exchange_mut();
         let amount = exchange.cell.wallet(account).expect("the account exists").available();
         if amount.is_positive() {
             let reference = exchange.reference();

@@ -3,14 +3,16 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
+    oversight::admin::Actor,
     trading::ladder::{TICKS, Tick},
     types::{AccountId, MarketId, Minor, RunnerId, Side},
 };
 
-use super::{house::House, league::ACCOUNTS};
+use super::{house::House, insider::Abuse, league::ACCOUNTS};
 use crate::rng::Rng;
 
 const MOVES_MAX: usize = 8;
+pub const SMALL: Minor = Minor(1_000);
 
 #[derive(Clone, Debug)]
 pub struct Move {
@@ -21,10 +23,16 @@ pub struct Move {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
+    /// Before the operator and the public offer any bet.
+    Early,
     Now,
     /// This and the next come a second later, which is within a bet delay.
     IfNews,
     IfQuiet,
+    /// When the exchange has heard of a goal.
+    AfterGoal,
+    /// When it has heard of a final score, which has not paid yet.
+    AfterScore,
     AfterResult,
 }
 
@@ -38,6 +46,10 @@ pub enum Act {
     Wait,
     /// Gets staff to make a correction in the market.
     Provoke(MarketId, Provoked),
+    /// Backs all that is known to have won in the market, with tickets and orders of this size.
+    Pounce(MarketId, Minor),
+    /// What a dishonest member of staff, or a key, does for the league.
+    Abuse(Actor, Abuse),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -80,36 +92,48 @@ pub struct Slip {
 impl Move {
     pub fn tenfold(&self) -> Self {
         let mut larger = self.clone();
-        if let Act::Order(Order { size, .. }) | Act::Ticket(Slip { unit: size, .. }) = &mut larger.act {
+        if let Some(size) = larger.act.size() {
             size.0 *= 10;
         }
         larger
     }
 }
 
-impl Slip {
-    /// The move that stakes so many minor units on it, unless that rounds to nothing.
+impl Act {
+    fn size(&mut self) -> Option<&mut Minor> {
+        match self {
+            Self::Order(Order { size, .. }) | Self::Ticket(Slip { unit: size, .. }) | Self::Pounce(_, size) => {
+                Some(size)
+            }
+            Self::CancelAll(_) | Self::CashOut(_) | Self::Wait | Self::Provoke(..) | Self::Abuse(..) => None,
+        }
+    }
+
+    /// The move that stakes so many minor units on this bet, unless that rounds to nothing.
     pub fn staking(&self, stake: f64) -> Option<Move> {
-        let unit = Minor((stake / if self.each_way { 2.0 } else { 1.0 }).round() as i64);
-        let act = Act::Ticket(Self { unit, ..self.clone() });
-        unit.is_positive().then_some(Move { when: When::Now, account: ACCOUNTS[0], act })
+        let lines = if matches!(self, Self::Ticket(Slip { each_way: true, .. })) { 2.0 } else { 1.0 };
+        let (mut act, size) = (self.clone(), Minor((stake / lines).round() as i64));
+        *act.size()? = size;
+        size.is_positive().then_some(Move { when: When::Now, account: ACCOUNTS[0], act })
     }
 }
 
-/// Every single and double, to win and each-way.
-pub fn all_tickets(house: &House) -> Vec<Slip> {
-    let legs: Vec<_> = house.markets().flat_map(|market| house.runners().map(move |runner| (market, runner))).collect();
-    let doubles = legs.iter().flat_map(|a| legs.iter().filter(|b| a.0 < b.0).map(|b| vec![*a, *b]));
-    let lines = legs.iter().map(|leg| vec![*leg]).chain(doubles);
-    lines
-        .flat_map(|legs| [false, true].map(|each_way| Slip { legs: legs.clone(), unit: Minor(1_000), each_way }))
-        .collect()
+impl Slip {
+    pub fn small(legs: Vec<(MarketId, RunnerId)>, each_way: bool) -> Self {
+        Self { legs, unit: SMALL, each_way }
+    }
+}
+
+impl Order {
+    pub fn back(market: MarketId, runner: RunnerId, tick: Tick, size: Minor) -> Self {
+        Self { market, runner: Some(runner), side: Side::Back, tick, size, kind: Kind::Limit }
+    }
 }
 
 /// The moves with a few added, changed or dropped.
-pub fn vary(mut moves: Vec<Move>, house: &House, rng: &mut Rng) -> Vec<Move> {
+pub fn vary(mut moves: Vec<Move>, house: &impl House, rng: &mut Rng) -> Vec<Move> {
     for _ in 0..rng.between(2, 4) {
-        let (at, mut made) = (rng.below(moves.len() as u64) as usize, draw(house, rng));
+        let (at, mut made) = (rng.below(moves.len() as u64) as usize, house.draw(rng));
         match (moves.get(at), rng.below(10)) {
             (Some(Move { act: Act::Order(like), .. }), 0..6) => made.act = Act::Order(nudge(*like, house, rng)),
             (Some(Move { act: Act::Order(like), .. }), 6) => {
@@ -129,10 +153,10 @@ pub fn vary(mut moves: Vec<Move>, house: &House, rng: &mut Rng) -> Vec<Move> {
     moves
 }
 
-fn draw(house: &House, rng: &mut Rng) -> Move {
+pub fn draw(house: &impl House, rng: &mut Rng) -> Move {
     let order = draw_order(house, rng);
     let act = match rng.below(20) {
-        0 => Act::Ticket(rng.pick(&all_tickets(house)).clone()),
+        0 => rng.pick(&house.bets()).clone(),
         1 => Act::CancelAll(order.market),
         2 => Act::CashOut(order.market),
         3 => Act::Wait,
@@ -149,16 +173,16 @@ fn draw(house: &House, rng: &mut Rng) -> Move {
     Move { when, account: *rng.pick(&ACCOUNTS), act }
 }
 
-fn draw_order(house: &House, rng: &mut Rng) -> Order {
-    let (markets, runners): (Vec<_>, Vec<_>) = (house.markets().collect(), house.runners().collect());
+fn draw_order(house: &impl House, rng: &mut Rng) -> Order {
     let tick = match rng.below(3) {
         0 => Tick::of_price(100 * rng.between(2, 10) as u32),
         1 => Tick::new(*rng.pick(&[0, 1, 2, TICKS - 1])),
         _ => Tick::new(rng.below(TICKS as u64) as usize),
     };
+    let market = *rng.pick(&house.markets());
     Order {
-        market: *rng.pick(&markets),
-        runner: rng.percent(50).then(|| *rng.pick(&runners)),
+        market,
+        runner: rng.percent(50).then(|| *rng.pick(&house.exchange().runners(market))),
         side: *rng.pick(&[Side::Back, Side::Lay]),
         tick: tick.expect("it is on the ladder"),
         size: Minor(if rng.percent(60) { 10_000 } else { rng.between(1, 400) }),
@@ -171,7 +195,7 @@ fn draw_order(house: &House, rng: &mut Rng) -> Order {
 }
 
 /// A similar order.
-fn nudge(like: Order, house: &House, rng: &mut Rng) -> Order {
+fn nudge(like: Order, house: &impl House, rng: &mut Rng) -> Order {
     let other = draw_order(house, rng);
     let near = Tick::new((like.tick.index() + rng.below(5) as usize).saturating_sub(2)).unwrap_or(like.tick);
     Order {
@@ -186,9 +210,19 @@ fn nudge(like: Order, house: &House, rng: &mut Rng) -> Order {
 
 impl fmt::Display for Move {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let when = ["Account", "After any news, account", "Without news, account", "After the result, account"]
-            [self.when as usize];
-        write!(f, "{when} {} ", self.account)?;
+        let when = match self.when {
+            When::Early => "Before any bet is offered,",
+            When::Now => "At once,",
+            When::IfNews => "After any news,",
+            When::IfQuiet => "Without news,",
+            When::AfterGoal => "After a goal is reported,",
+            When::AfterScore => "After the final score is reported,",
+            When::AfterResult => "After the result,",
+        };
+        match self.act {
+            Act::Abuse(..) => write!(f, "{when} the insider "),
+            _ => write!(f, "{when} account {} ", self.account),
+        }?;
         match &self.act {
             Act::Order(Order { market, runner, side, tick, size, kind }) => {
                 let (verb, price) =
@@ -212,6 +246,8 @@ impl fmt::Display for Move {
             Act::CancelAll(market) => write!(f, "cancels its orders in market {market}."),
             Act::CashOut(market) => write!(f, "cashes out in market {market}."),
             Act::Provoke(market, provoked) => write!(f, "provokes a correction in market {market}: {provoked:?}."),
+            Act::Pounce(market, size) => write!(f, "backs the known winners of market {market} for {size}."),
+            Act::Abuse(_, abuse) => write!(f, "acts: {abuse:?}."),
             Act::Wait => f.write_str("waits for a bet delay."),
         }
     }

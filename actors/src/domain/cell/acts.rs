@@ -4,17 +4,20 @@ use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Cell, apply_context::ApplyContext, approvals::Scrutiny};
+use super::{Cell, apply_context::ApplyContext, scrutiny::Scrutiny};
 use crate::domain::{
     command::{Command, Verdict},
     format,
-    matches::MatchAction,
+    matches::{MatchAction, MatchCall, Scoreboard},
     money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
     oversight::admin::{
         Act, ActKey, ActOutcome, Actor, AdminCommand, Allowance, Attributed, Deed, Direction, HOME, Role,
     },
     records::Record,
-    retries::{content::ANY_CONTENT, references::Known},
+    retries::{
+        content::{ANY_CONTENT, content},
+        references::Known,
+    },
     types::{AccountId, Minor, Reference, Refusal},
 };
 
@@ -66,16 +69,27 @@ impl Cell {
         {
             deed.account = self.cases.get(case).and_then(|case| case.finding.subject.account());
         }
-        if let Some(pending) = self.admin.approvals.pending().find(|pending| is_retry(&pending.command, &given)) {
-            return Ok(Verdict::ApprovalRequired(pending.id));
-        }
-        if let Some(role) = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny, allowance))
+        if let Command::Match { call, .. } = &given.command
+            && let (MatchAction::Abandon { .. }, Some(known)) = (&call.action, self.matches.get(&call.event))
         {
-            // Its deed does not show the new names, so an approver could not check it.
-            if matches!(given.command, Command::UpdateMarket { .. }) {
+            deed.detail +=
+                &format!(": {}", Scoreboard { live: Some(known.board.live.unwrap_or_default()), ..known.board });
+        }
+        let is_bounded = self.format >= format::BOUNDED_ACTS;
+        let pending =
+            self.admin.approvals.pending().find(|pending| self.is_retry(&pending.command, &given)).map(|it| it.id);
+        let role = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny, allowance));
+        if is_bounded && (pending.is_some() || role.is_some()) {
+            self.run_urgent_part(ctx, &given);
+        }
+        match (pending, role) {
+            (Some(pending), _) => return Ok(Verdict::ApprovalRequired(pending)),
+            // In that format, its deed does not show the new names.
+            (None, Some(_)) if !is_bounded && matches!(given.command, Command::UpdateMarket { .. }) => {
                 return Ok(Verdict::Forbidden);
             }
-            return self.propose(ctx, given, deed, role);
+            (None, Some(role)) => return self.propose(ctx, given, deed, role),
+            (None, None) => {}
         }
         let event = if let Command::Match { call, .. } = &given.command { Some(call.event) } else { None };
         let verdict = self.perform(ctx, given.actor, given.command);
@@ -96,6 +110,66 @@ impl Cell {
             self.record_act(self.new_act(ctx.stamp, given.actor, given.reason, deed, (&verdict).into()));
         }
         verdict
+    }
+
+    /// Does what must not wait with the rest of a command: its goal takes effect, the prices that it replaces end, and the
+    /// markets open that need no second person.
+    fn run_urgent_part(&mut self, ctx: &mut ApplyContext<'_>, given: &Attributed) {
+        match &given.command {
+            Command::Match { call, .. } => match call.action {
+                MatchAction::Score { report, .. } if report.live.is_some() && report != report.goal() => {
+                    // Its own reference keeps a late retry from taking back a later goal.
+                    let reference = Reference::new(&format!("goal-{:016x}", content(call))).expect("short and visible");
+                    let call = MatchCall {
+                        event: call.event,
+                        action: MatchAction::Score { report: report.goal(), reference },
+                    };
+                    let command = Command::Match { call: Box::new(call), is_firm: false };
+                    // A goal that contradicts a final score is refused, and keeps the match shut until the approval.
+                    let _ = self.attributed(ctx, Attributed { command, ..given.clone() });
+                }
+                MatchAction::Open => {
+                    let markets = self.markets_in(call.event).unwrap_or_default().iter().copied();
+                    let others = Vec::from_iter(markets.filter(|id| !self.revealed.contains(id)));
+                    let _ = self.open_all(ctx, &others);
+                }
+                _ => {}
+            },
+            Command::Sportsbook(command) => {
+                let replaced = Vec::from_iter(self.new_prices(command).into_iter().map(|(id, _)| id));
+                replaced.into_iter().for_each(|id| self.end_prices(id));
+            }
+            _ => {}
+        }
+    }
+
+    /// A payment's retry carries another id.
+    fn is_retry(&self, pending: &Command, Attributed { actor, command, .. }: &Attributed) -> bool {
+        // These wait only when staff give them. A customer's own exclusion must not wait behind an equal proposal.
+        if matches!(command, Command::Protect { .. } | Command::Sportsbook(_)) && !matches!(actor, Actor::Staff(_)) {
+            return false;
+        }
+        if let (Command::Match { call: first, .. }, Command::Match { call: second, .. }) = (pending, command) {
+            let is_bounded = self.format >= format::BOUNDED_ACTS;
+            let finals = |report: &Scoreboard| Scoreboard { live: report.live.filter(|_| !is_bounded), ..*report };
+            match (&first.action, &second.action) {
+                _ if is_bounded && !self.admin.binds(*actor) => return false,
+                // A feed repeats a score under new references, and with each goal.
+                (MatchAction::Score { report, .. }, MatchAction::Score { report: again, .. }) => {
+                    return (first.event, finals(report)) == (second.event, finals(again))
+                        && (first.may_pay() || report == again);
+                }
+                (MatchAction::Abandon { .. }, MatchAction::Abandon { .. }) => return first.event == second.event,
+                _ => {}
+            }
+        }
+        if instant_withdrawal(pending).is_some() {
+            return instant_withdrawal(pending) == instant_withdrawal(command);
+        }
+        match new_payment(pending).zip(new_payment(command)) {
+            Some((first, second)) => payment_of(pending) == payment_of(command) && first.reference == second.reference,
+            None => pending == command,
+        }
     }
 
     /// Gateways trust a session's roles for a lease. In that time, a dismissed admin must not appoint a successor.
@@ -125,7 +199,11 @@ impl Cell {
         let withdrawal = new_payment(&command).filter(|call| call.flow == Flow::Withdrawal).map(|call| call.id);
         let payment = payment_of(&command).filter(|_| self.admin.binds(actor));
         let is_unpaid = matches!((actor, &command), (Actor::Account(_), Command::Withdraw { .. }));
+        ctx.mandate.actor = Some(actor);
         let verdict = match command {
+            Command::Admin(command) if let AdminCommand::ConfirmResult { market } = *command => {
+                self.confirm_result(ctx, actor, market)?
+            }
             Command::Admin(command) => self.administer(ctx, *command).map(|()| Verdict::Done)?,
             Command::Withdraw { account, amount, reference }
                 if !matches!(actor, Actor::Account(_)) && self.is_lost_withdrawal(account, amount, &reference) =>
@@ -175,8 +253,12 @@ impl Cell {
 }
 
 fn approves_with_key(given: &Attributed) -> bool {
-    let Command::Payment(command) = &given.command else { return false };
-    given.actor.service_key().is_some() && matches!(**command, PaymentCommand::Review { approves: true, .. })
+    given.actor.service_key().is_some()
+        && match &given.command {
+            Command::Payment(command) => matches!(**command, PaymentCommand::Review { approves: true, .. }),
+            Command::Admin(command) => matches!(**command, AdminCommand::ConfirmResult { .. }),
+            _ => false,
+        }
 }
 
 pub(super) fn payment_of(command: &Command) -> Option<(AccountId, Direction, Minor)> {
@@ -206,27 +288,5 @@ pub(super) fn instant_withdrawal(command: &Command) -> Option<(AccountId, Minor,
             _ => None,
         },
         _ => None,
-    }
-}
-
-/// A payment's retry carries another id.
-fn is_retry(pending: &Command, Attributed { actor, command, .. }: &Attributed) -> bool {
-    // These wait only when staff give them. A customer's own exclusion must not wait behind an equal proposal.
-    if matches!(command, Command::Protect { .. } | Command::Sportsbook(_)) && !matches!(actor, Actor::Staff(_)) {
-        return false;
-    }
-    // A feed repeats a score under new references.
-    if let (Command::Match { call: first, .. }, Command::Match { call: second, .. }) = (pending, command)
-        && let (MatchAction::Score { report, .. }, MatchAction::Score { report: again, .. }) =
-            (&first.action, &second.action)
-    {
-        return (first.event, report) == (second.event, again);
-    }
-    if instant_withdrawal(pending).is_some() {
-        return instant_withdrawal(pending) == instant_withdrawal(command);
-    }
-    match new_payment(pending).zip(new_payment(command)) {
-        Some((first, second)) => payment_of(pending) == payment_of(command) && first.reference == second.reference,
-        None => pending == command,
     }
 }

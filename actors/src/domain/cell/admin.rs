@@ -76,7 +76,7 @@ impl Cell {
             }
             AdminCommand::Claim(claim) => Arc::make_mut(&mut self.admin.tallies).claim(ctx.stamp, claim),
             AdminCommand::Allow(claim, allowance) => {
-                Arc::make_mut(&mut self.admin.tallies).allow(ctx.stamp, claim.staff, claim.act, allowance);
+                Arc::make_mut(&mut self.admin.tallies).allow(ctx.stamp, claim, allowance);
             }
             AdminCommand::DismissNews { market } => self.dismiss_news(market)?,
             AdminCommand::DismissLostWithdrawal { account, reference } => {
@@ -91,7 +91,7 @@ impl Cell {
             AdminCommand::SetIdentity { account, identity, gates, check } => {
                 self.set_identity(ctx, account, (identity, gates), check)?;
             }
-            AdminCommand::Note(_) | AdminCommand::FeedHeartbeat { .. } => {}
+            AdminCommand::Note(_) | AdminCommand::FeedHeartbeat { .. } | AdminCommand::ConfirmResult { .. } => {}
         }
         Ok(())
     }
@@ -110,7 +110,9 @@ impl Cell {
     pub(super) fn roles_of(&self, staff: StaffId) -> Roles {
         let is_trusted = staff.maker().is_some() || self.logins.has_factor(Holder::Staff(staff));
         let member = self.admin.staff.get(&staff).filter(|_| is_trusted);
-        member.map_or(Roles::NONE, |member| member.roles)
+        let roles = member.map_or(Roles::NONE, |member| member.roles);
+        // Other cells may be raised before this one.
+        if self.format < format::BOUNDED_ACTS { roles.upgraded(staff) } else { roles }
     }
 
     pub(super) fn set_standing(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, standing: Standing) {
@@ -159,6 +161,7 @@ impl Cell {
         match message {
             Oversight::Rules(policy, safeguards) => (self.admin.policy, self.admin.safeguards) = (policy, safeguards),
             Oversight::Counted(claim) => self.count_report(ctx.stamp, claim),
+            Oversight::Staked(market, stake) => self.count_stake(market, stake),
             Oversight::Link(message) => self.follow_link(ctx, message),
         }
     }
@@ -202,6 +205,16 @@ impl Cell {
                 AdminOutcome::KeyThresholds(all.filter_map(|(key, amount)| Some((*key, (*amount)?))).collect())
             }
             AdminQuery::LostWithdrawals => AdminOutcome::LostWithdrawals(self.lost_withdrawals().collect()),
+            AdminQuery::PendingResults(None) => AdminOutcome::PendingResults(self.pending_results()),
+            AdminQuery::PendingResults(Some(id)) => {
+                AdminOutcome::PendingResults(Vec::from_iter(self.pending_result(*id)))
+            }
+            AdminQuery::WrongResults => AdminOutcome::WrongResults(self.wrong_results()),
+            AdminQuery::Aftermath(correction, debtors) => AdminOutcome::Aftermath(self.aftermath(correction, debtors)),
+            AdminQuery::VoidedTickets(legs) => {
+                let (tickets, more) = self.voided_tickets(legs);
+                AdminOutcome::VoidedTickets(tickets, more)
+            }
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),

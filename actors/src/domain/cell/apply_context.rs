@@ -18,7 +18,7 @@ use crate::domain::{
         wallet::Split,
     },
     ordering::funding::Funding,
-    oversight::corrections::Debt,
+    oversight::{admin::Actor, corrections::Debt},
     reads::views::{Few, MarketDelta},
     types::{AccountId, MarketId, Minor},
 };
@@ -36,12 +36,25 @@ pub(super) struct ApplyContext<'a> {
     pub stamp: Stamp,
     /// The debts that have been paid, and that their markets have still to be told of.
     pub paid: Vec<Debt>,
+    pub mandate: Mandate,
     out: &'a mut Out<Cell>,
     quiet: bool,
     postings: Vec<Posting>,
     credits: LineBatches<CreditLine>,
     collects: LineBatches<CollectLine>,
     left: LineBatches<AccountId>,
+}
+
+/// What the commands around the running one have said about it.
+#[derive(Default)]
+pub(super) struct Mandate {
+    /// `None` is the operator.
+    pub actor: Option<Actor>,
+    pub is_approved: bool,
+    /// See [`Command::Resting`](crate::domain::command::Command::Resting).
+    pub rest_s: Option<u32>,
+    /// The markets whose prices a test has found to conflict with the new ones.
+    pub conflicts: Option<Vec<MarketId>>,
 }
 
 /// Lines grouped by destination cell and market. A sorted vector beats a map here, since a bet typically adds at most
@@ -66,6 +79,7 @@ impl<'a> ApplyContext<'a> {
         Self {
             stamp,
             paid: Vec::new(),
+            mandate: Mandate::default(),
             out,
             quiet,
             postings,

@@ -1,4 +1,4 @@
-//! Four eyes: which commands wait for a second person, and how a proposal ends.
+//! How a proposal begins and ends. [`scrutiny`](super::scrutiny) says which commands need one.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{
     Cell,
-    accounts::{self, check_amount, deposit_content, withdrawal_content},
+    accounts::{self, deposit_content, withdrawal_content},
     acts::{instant_withdrawal, new_payment, payment_of},
     apply_context::ApplyContext,
     lifecycle::Call,
@@ -14,218 +14,24 @@ use super::{
 use crate::domain::{
     command::{Command, Verdict},
     format,
-    listing::catalogue::MarketUpdate,
-    market::Market,
-    matches::{MatchAction, MatchCall, Scoreboard},
+    matches::{MatchAction, Scoreboard},
     ordering::deadlines::Deadline,
     oversight::{
         admin::{
-            APPROVAL_MS, Act, ActOutcome, Actor, AdminCommand, Allowance, Approval, ApprovalId, Attributed, Decision,
-            Deed, Direction, Movement, Policy, Role, StaffId, UNOPPOSED_MS,
+            APPROVAL_MS, Act, ActOutcome, Actor, Approval, ApprovalId, Attributed, Decision, Deed, Direction, Role,
+            UNOPPOSED_MS,
         },
+        corrections::Fix,
         notices::Notice,
-        person::Identity,
-        protection::ProtectionChange::{Exclude, TimeOut},
     },
     retries::{
         content::{ANY_CONTENT, content},
         references::{Known, Stored},
     },
-    sportsbook::{BookCommand, Offer},
-    types::{AccountId, EventId, MarketId, Minor, Refusal},
+    types::{EventId, MarketId, Refusal},
 };
 
-/// When a command needs a second person.
-#[derive(Clone, Copy)]
-pub(super) enum Scrutiny {
-    Always(Role),
-    /// Above the payment threshold.
-    Payment(AccountId, Direction, Minor),
-    /// Above the market threshold.
-    Market(MarketId, Minor),
-}
-
 impl Cell {
-    /// The role whose approval the command needs, if any.
-    pub(super) fn approver_of(&self, now: Stamp, actor: Actor, scrutiny: Scrutiny, given: Allowance) -> Option<Role> {
-        let solo = |movement| {
-            let here = self.supervised_staff(actor).map(|staff| self.admin.solo.before(now, staff, movement));
-            here.unwrap_or_default() + given.elsewhere
-        };
-        let Policy { payment_threshold, market_threshold, .. } = self.admin.policy;
-        match scrutiny {
-            Scrutiny::Always(role) => Some(role),
-            Scrutiny::Payment(account, direction, amount) => {
-                let total = self.payment_total(now, account, direction, amount, solo(Movement::Payment(direction)))?;
-                (total > given.threshold.unwrap_or(payment_threshold)).then_some(Role::Payments)
-            }
-            Scrutiny::Market(market, amount) => {
-                let total = solo(Movement::Market(market)) + amount;
-                (total > given.threshold.unwrap_or(market_threshold)).then_some(Role::Trader)
-            }
-        }
-    }
-
-    /// Counts a command that has run without approval.
-    pub(super) fn count_solo(&mut self, now: Stamp, actor: Actor, scrutiny: Scrutiny) {
-        if let Some((staff, (movement, amount))) = self.supervised_staff(actor).zip(scrutiny.movement()) {
-            Arc::make_mut(&mut self.admin.solo).count(now, staff, movement, amount);
-        }
-    }
-
-    /// Some rules do not bind the operator's token, which can bet for any account.
-    fn supervised_staff(&self, actor: Actor) -> Option<StaffId> {
-        let Actor::Staff(staff) = actor else { return None };
-        (self.format >= format::OVERSIGHT_SAFEGUARDS).then_some(staff)
-    }
-
-    /// `None` if the policy lets the command run in any case.
-    pub(super) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
-        if !self.admin.binds(actor) {
-            return None;
-        }
-        if let Some((account, direction, amount)) = payment_of(command) {
-            return Some(Scrutiny::Payment(account, direction, amount));
-        }
-        let is_staff = self.supervised_staff(actor).is_some();
-        match command {
-            // Removing a runner voids its bets, and cannot be undone.
-            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => self.at_stake_in(*market),
-            Command::Resettle { market, .. } => self.market(*market).map(|_| Scrutiny::Always(Role::Trader)),
-            // One that is certain to be refused takes no approver's time.
-            Command::Correct(correction) => {
-                self.check_correction(correction).ok().map(|_| Scrutiny::Always(Role::Risk))
-            }
-            // With swapped names, an honest person would settle on the wrong runner.
-            Command::UpdateMarket { market, update, .. } if is_staff && renames(self.market(*market)?, update) => {
-                self.at_stake_in(*market)
-            }
-            Command::Match { call, .. } => self.scrutiny_of_match(call),
-            Command::Sportsbook(command) if is_staff => self.scrutiny_of_book(actor, command),
-            Command::SetDiscount { account, discount_bp, .. } if is_staff => {
-                (*discount_bp > self.wallets.get(*account)?.discount_bp).then_some(Scrutiny::Always(Role::Payments))
-            }
-            // These cannot be shortened.
-            Command::Protect { account, change: change @ (TimeOut { .. } | Exclude { .. }) } if is_staff => {
-                self.wallets.get(*account).and(change.validate().ok()).map(|()| Scrutiny::Always(Role::Risk))
-            }
-            Command::Admin(command) => match **command {
-                // Restricting an account or revoking a key must not wait.
-                AdminCommand::SetStanding { account, standing } => {
-                    command.role().filter(|_| self.admin.standing(account).is_relaxed_by(standing))
-                }
-                AdminCommand::ReviewCase { case, ref review } => command
-                    .role()
-                    .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
-                AdminCommand::RevokeServiceKey { .. } | AdminCommand::SetIdentity { check: Some(_), .. } => None,
-                AdminCommand::SetIdentity { account, .. } => {
-                    command.role().filter(|_| self.admin.people.identity(account) == Identity::Rejected)
-                }
-                _ => command.role(),
-            }
-            .map(Scrutiny::Always),
-            // Those that move money were decided above.
-            Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => None,
-            Command::CreateAccount { .. }
-            | Command::SetCap { .. }
-            | Command::SetDiscount { .. }
-            | Command::Fund(_)
-            | Command::Heartbeat { .. }
-            | Command::RenewHeartbeat { .. }
-            | Command::CancelEverywhere { .. }
-            | Command::CreateMarket { .. }
-            | Command::CreateMarketWith { .. }
-            | Command::CreateFirmMarket { .. }
-            | Command::SetDelayRules { .. }
-            | Command::PutEvent { .. }
-            | Command::UpdateMarket { .. }
-            | Command::Open { .. }
-            | Command::Suspend { .. }
-            | Command::TurnInPlay { .. }
-            | Command::Reconcile { .. }
-            | Command::Finalise { .. }
-            | Command::Execute { .. }
-            | Command::Amend(_)
-            | Command::Cancel { .. }
-            | Command::CancelAll { .. }
-            | Command::SetPersistence { .. }
-            | Command::Marker { .. }
-            | Command::Raise { .. }
-            | Command::TrimJournal { .. }
-            | Command::Step
-            | Command::Login(_)
-            | Command::By(_)
-            | Command::Decide(_)
-            | Command::Protect { .. }
-            | Command::OpenCase { .. }
-            | Command::OpenLog { .. }
-            | Command::Sportsbook(_) => None,
-        }
-    }
-
-    fn at_stake_in(&self, id: MarketId) -> Option<Scrutiny> {
-        self.amount_at_stake(id).map(|amount| Scrutiny::Market(id, amount))
-    }
-
-    fn amount_at_stake(&self, id: MarketId) -> Option<Minor> {
-        let market = self.market(id)?;
-        let bets =
-            if self.format >= format::OVERSIGHT_SAFEGUARDS { market.at_stake() } else { market.summary().matched };
-        Some(bets + self.ticket_risk_peak(id))
-    }
-
-    /// The markets that one call settles count together, under the first of them.
-    fn scrutiny_of_match(&self, call: &MatchCall) -> Option<Scrutiny> {
-        let ruling = self.ruling(call).ok()?;
-        if ruling.is_correction {
-            return Some(Scrutiny::Always(Role::Trader));
-        }
-        let markets: Vec<MarketId> = ruling.results.iter().map(|(id, _)| *id).chain(ruling.affected).collect();
-        Some(Scrutiny::Market(*markets.first()?, markets.iter().filter_map(|id| self.amount_at_stake(*id)).sum()))
-    }
-
-    /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
-    fn scrutiny_of_book(&self, actor: Actor, command: &BookCommand) -> Option<Scrutiny> {
-        let within_limits = |market, offer: &Offer| {
-            offer.validate().ok()?;
-            let winners = self.market(market)?.most_winners();
-            Some(Scrutiny::Market(market, Minor((offer.singles_limit + offer.multiples_limit).0 * winners)))
-        };
-        match command {
-            BookCommand::SetOffer { market, offer } => within_limits(*market, offer.as_ref()?),
-            // The old odds would stay on offer during the wait.
-            BookCommand::SetOdds { .. } if actor.service_key().is_some() => None,
-            BookCommand::SetOdds { market, .. } => within_limits(*market, &self.offer(*market)?.offer?),
-            BookCommand::SetTerms(new) => {
-                let old = self.house_terms();
-                (new.bankroll > old.bankroll || new.max_return > old.max_return).then_some(Scrutiny::Always(Role::Risk))
-            }
-            BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => None,
-        }
-    }
-
-    /// What counts against the threshold. `None` for a payment that is certain to be refused, so that it takes no
-    /// approver's time. `solo` is what the actor has paid alone.
-    fn payment_total(
-        &self,
-        now: Stamp,
-        account: AccountId,
-        direction: Direction,
-        amount: Minor,
-        solo: Minor,
-    ) -> Option<Minor> {
-        let wallet = self.wallets.get(account)?;
-        let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
-            && match direction {
-                Direction::Deposit => self.check_deposit_limit(now, account, amount).is_ok(),
-                Direction::Withdrawal => {
-                    amount <= wallet.available() && self.check_holds(now, account, amount, false).is_ok()
-                }
-            };
-        let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
-        is_possible.then(|| earlier.max(solo) + amount)
-    }
-
     pub(super) fn propose(
         &mut self,
         ctx: &mut ApplyContext<'_>,
@@ -264,8 +70,12 @@ impl Cell {
         if let Some((account, Direction::Withdrawal, amount)) = payment_of(&approval.command) {
             self.notify(ctx.stamp, account, Notice::Withdrawal(amount));
         }
-        if let Command::Match { call, .. } = &approval.command {
-            self.suspend_all(ctx, call.event);
+        match &approval.command {
+            Command::Match { call, .. } if call.action != MatchAction::Open => self.suspend_all(ctx, call.event),
+            Command::Correct(correction) if let Fix::VoidSpan { event, .. } = correction.fix => {
+                self.suspend_all(ctx, event)
+            }
+            _ => {}
         }
         self.store_approval(ctx.stamp, approval, String::new());
         Ok(Verdict::ApprovalRequired(id))
@@ -273,12 +83,27 @@ impl Cell {
 
     /// Keeps a market from reopening or becoming final while its result, correction or non-runner waits.
     pub(super) fn require_no_proposal(&self, market: MarketId) -> Result<(), Refusal> {
-        let waits = self.admin.approvals.pending().any(|approval| {
-            approval.decided_market() == Some(market)
-                || self.would_decide(&approval.command, market)
-                || self.news_of(&approval.command).iter().any(|(related, _)| *related == market)
-        });
+        let waits = self.admin.approvals.pending().any(|approval| self.keeps_shut(approval, market));
         if waits { Err(Refusal::ApprovalPending) } else { Ok(()) }
+    }
+
+    fn keeps_shut(&self, approval: &Approval, market: MarketId) -> bool {
+        approval.decided_market() == Some(market)
+            || self.would_decide(&approval.command, market)
+            || self.news_of(&approval.command).iter().any(|(related, _)| *related == market)
+    }
+
+    /// The markets whose outcome a proposed result or non-runner has told.
+    fn told_by(&self, approval: &Approval) -> Vec<MarketId> {
+        let event = match &approval.command {
+            Command::Match { call, .. } => Some(call.event),
+            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
+                self.market(*market).map(|it| it.definition().event)
+            }
+            _ => None,
+        };
+        let markets = event.and_then(|event| self.markets_in(event).ok()).unwrap_or_default();
+        markets.iter().copied().filter(|id| self.keeps_shut(approval, *id)).collect()
     }
 
     pub(super) fn decide_approval(&mut self, ctx: &mut ApplyContext<'_>, given: Decision) -> Result<Verdict, Refusal> {
@@ -327,9 +152,13 @@ impl Cell {
         let outcome = match denial {
             Some(denial) => {
                 self.remember_denial(&approval);
+                self.note_revealed(self.told_by(&approval));
                 denial
             }
-            None => (&self.perform(ctx, approval.proposer, approval.command.clone())).into(),
+            None => {
+                ctx.mandate.is_approved = self.format >= format::BOUNDED_ACTS;
+                (&self.perform(ctx, approval.proposer, approval.command.clone())).into()
+            }
         };
         // The ticket may have waited to become final.
         if let Some(ticket) = approval.correction().and_then(|correction| correction.fix.ticket()) {
@@ -343,14 +172,20 @@ impl Cell {
         self.expire_where(now, |_| true);
     }
 
-    /// A proposed score for a period whose score has just changed would now overwrite it.
+    /// A proposed score for a period whose score has just changed would now overwrite it, and an abandonment would pay by
+    /// another score than its approver sees.
     pub(super) fn expire_scores(&mut self, now: Stamp, event: EventId, before: Scoreboard, after: Scoreboard) {
         self.expire_where(now, |approval| {
             let Command::Match { call, .. } = &approval.command else { return false };
-            let MatchAction::Score { report, .. } = call.action else { return false };
             call.event == event
-                && (report.half_time.is_some() && before.half_time != after.half_time
-                    || report.full_time.is_some() && before.full_time != after.full_time)
+                && match call.action {
+                    MatchAction::Score { report, .. } => {
+                        report.half_time.is_some() && before.half_time != after.half_time
+                            || report.full_time.is_some() && before.full_time != after.full_time
+                    }
+                    MatchAction::Abandon { .. } => before != after,
+                    _ => false,
+                }
         });
     }
 
@@ -386,6 +221,8 @@ impl Cell {
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
             Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
             Command::Match { call, .. } => content(&Call::Match(call)),
+            Command::UpdateMarket { market, update, .. } => content(&Call::Update(*market, update)),
+            Command::PutEvent { event, .. } => content(&Call::PutEvent(event)),
             Command::Correct(correction) => content(&Call::Correct(correction)),
             Command::SetDiscount { discount_bp, .. } => content(&accounts::Call::Discount(*discount_bp)),
             command => match new_payment(command) {
@@ -406,11 +243,4 @@ impl Cell {
     pub fn pending_approvals(&self) -> u64 {
         self.admin.approvals.pending().len() as u64
     }
-}
-
-fn renames(market: &Market, update: &MarketUpdate) -> bool {
-    let old = market.definition();
-    let runners = old.runners.iter().map(|runner| (&runner.name, update.runner_names.get(&runner.id)));
-    let mut names = runners.chain([(&old.name, update.name.as_ref()), (&old.event_name, update.event_name.as_ref())]);
-    names.any(|(old, new)| new.is_some_and(|new| new != old))
 }

@@ -128,8 +128,16 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.require_catalogue()?;
         self.operator_call(reference, content(&Call::Update(id, &update)), |cell| {
+            cell.require_own_names(id, &update)?;
             cell.apply_update(ctx, id, update).map(|()| Stored::Done)
         })
+    }
+
+    /// A score settles a ruled market by the runners' places, so other names would change what a bet means.
+    pub(super) fn require_own_names(&self, id: MarketId, update: &MarketUpdate) -> Result<(), Refusal> {
+        let ruled =
+            self.market(id).filter(|market| self.format >= format::BOUNDED_ACTS && self.scored(market).is_some());
+        if ruled.is_some_and(|market| market.is_renamed_by(update)) { Err(Refusal::NamedByRule) } else { Ok(()) }
     }
 
     pub(super) fn apply_update(

@@ -1,6 +1,9 @@
-//! Makes and previews [corrections](crate::domain::oversight::corrections), and tells the accounts concerned.
+//! Makes [corrections](crate::domain::oversight::corrections), and tells the accounts concerned.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use stakehold_raft::{CellId, machine::Stamp};
 
@@ -15,7 +18,7 @@ use crate::domain::{
     format,
     market::{Changes, Market, Plan},
     oversight::corrections::{
-        Corrected, Correction, CorrectionId, CorrectionMessage, Debt, Fix, Impact, LISTED_MAX, Preview,
+        Bets, Corrected, Correction, CorrectionId, CorrectionMessage, Debt, Fix, LISTED_MAX, MATCHES_MAX, SpanLegs,
     },
     records::Record,
     retries::{content::content, references::Stored},
@@ -25,7 +28,7 @@ use crate::domain::{
 
 /// A correction that can no longer be refused.
 pub(super) enum Checked {
-    Market(MarketId, Plan),
+    Bets(Vec<(MarketId, Plan)>, Option<SpanLegs>),
     /// The ticket as it will be.
     Ticket(Box<LiveTicket>),
     WriteOff(Debt),
@@ -33,14 +36,24 @@ pub(super) enum Checked {
 
 impl Cell {
     pub(super) fn check_correction(&self, correction: &Correction) -> Result<Checked, Refusal> {
-        if self.format < format::CORRECTIONS {
+        if self.format < correction.fix.format() {
             return Err(Refusal::WrongState);
         }
         correction.validate().map_err(|_| Refusal::InvalidDefinition)?;
         Ok(match correction.fix {
+            Fix::VoidSpan { event, account, span } => {
+                let markets = self.markets_in(event)?.iter().copied();
+                let markets = markets.filter(|id| self.market(*id).is_some_and(|market| !market.finalised())).collect();
+                self.check_span(SpanLegs { markets, account, span })?
+            }
+            Fix::VoidBets { market, bets: Bets { ref orders, account, span: Some(span) } }
+                if orders.is_empty() && self.format >= format::EXACT_CORRECTIONS =>
+            {
+                self.check_span(SpanLegs { markets: [market].into(), account, span })?
+            }
             Fix::VoidBets { market, .. } | Fix::Factor { market, .. } | Fix::NonRunner { market, .. } => {
                 let plan = self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(&correction.fix)?;
-                Checked::Market(market, plan)
+                Checked::Bets(vec![(market, plan)], None)
             }
             Fix::VoidTicket { ticket, leg } => Checked::Ticket(self.amended_ticket(ticket, leg, None)?.into()),
             Fix::Reprice { ticket, leg, price } => {
@@ -52,19 +65,61 @@ impl Cell {
         })
     }
 
+    /// Only the accounts' cells know whether there are tickets in the span.
+    fn check_span(&self, legs: SpanLegs) -> Result<Checked, Refusal> {
+        let (mut plans, mut matches) = (Vec::new(), 0);
+        for &market in &legs.markets {
+            let fix = Fix::VoidBets {
+                market,
+                bets: Bets { orders: Vec::new(), account: legs.account, span: Some(legs.span) },
+            };
+            let plan = match self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(&fix) {
+                Err(Refusal::NothingToCorrect) => continue,
+                plan => plan?,
+            };
+            matches += plan.matches();
+            if matches > MATCHES_MAX {
+                return Err(Refusal::CorrectionTooLarge);
+            }
+            plans.push((market, plan));
+        }
+        if plans.is_empty() && self.cells_with(&legs).is_empty() {
+            return Err(Refusal::NothingToCorrect);
+        }
+        Ok(Checked::Bets(plans, Some(legs)))
+    }
+
+    fn cells_with(&self, legs: &SpanLegs) -> BTreeSet<CellId> {
+        let listings = legs.markets.iter().filter_map(|market| self.sportsbook.listings.get(market));
+        listings.flat_map(|listing| listing.subscribers.iter().copied()).collect()
+    }
+
+    fn void_legs(&mut self, ctx: &mut ApplyContext<'_>, correction: CorrectionId, legs: &SpanLegs) {
+        // That refuses the tickets in their bet delay. A market that is inactive or closed has none.
+        legs.markets.iter().for_each(|id| _ = self.suspend(ctx, *id));
+        for cell in self.cells_with(legs) {
+            self.tell(ctx, cell, CorrectionMessage::VoidLegs { correction, legs: legs.clone() });
+        }
+    }
+
+    fn amend_ticket(&mut self, ctx: &mut ApplyContext<'_>, correction: CorrectionId, live: LiveTicket) {
+        self.note_correction(ctx.stamp, live.ticket.account, correction, None, Minor::ZERO);
+        self.replace_ticket(ctx, live);
+    }
+
     pub(super) fn correct(&mut self, ctx: &mut ApplyContext<'_>, correction: &Correction) -> Result<Verdict, Refusal> {
-        if self.format < format::CORRECTIONS {
+        if self.format < correction.fix.format() {
             return Err(Refusal::WrongState);
         }
         self.operator_call(&correction.reference, content(&Call::Correct(correction)), |cell| {
             let checked = cell.check_correction(correction)?;
             let id = Arc::make_mut(&mut cell.admin.corrections).add(ctx.stamp, cell.head.id, correction.clone());
             match checked {
-                Checked::Market(market, plan) => cell.correct_market(ctx, id, market, plan)?,
-                Checked::Ticket(live) => {
-                    cell.note_correction(ctx.stamp, live.ticket.account, id, None, Minor::ZERO);
-                    cell.replace_ticket(ctx, *live);
+                Checked::Bets(plans, legs) => {
+                    plans.into_iter().try_for_each(|(market, plan)| cell.correct_market(ctx, id, market, plan))?;
+                    legs.iter().for_each(|legs| cell.void_legs(ctx, id, legs));
                 }
+                Checked::Ticket(live) => cell.amend_ticket(ctx, id, *live),
                 Checked::WriteOff(debt) => {
                     cell.write_off(ctx, debt);
                     cell.note_correction(ctx.stamp, debt.account, id, Some(debt.market), debt.left);
@@ -83,6 +138,7 @@ impl Cell {
     ) -> Result<(), Refusal> {
         let market = self.market(id).ok_or(Refusal::UnknownMarket)?;
         let (voided, outcome, race) = (market.voided_by(&plan), market.outcome(), market.race());
+        let is_score = self.format >= format::RESULTS_REST && self.follows_score(market);
         let mut parties: BTreeMap<CellId, Vec<AccountId>> = BTreeMap::new();
         for account in market.parties_to(&plan) {
             parties.entry(self.wallet_cell(account)).or_default().push(account);
@@ -99,7 +155,7 @@ impl Cell {
             Ok(())
         };
         if outcome.result.is_some() {
-            self.begin_payout(ctx, id, act)?;
+            self.begin_payout(ctx, id, is_score, act)?;
         } else {
             self.transition(ctx, id, act)?;
         }
@@ -127,6 +183,12 @@ impl Cell {
                 }
             }
             CorrectionMessage::Paid { market, lines } => self.release_holds(ctx, market, &lines),
+            CorrectionMessage::VoidLegs { correction, legs } => {
+                self.raise(ctx, format::EXACT_CORRECTIONS);
+                Vec::from_iter(self.tickets_without(&legs))
+                    .into_iter()
+                    .for_each(|live| self.amend_ticket(ctx, correction, live));
+            }
         }
     }
 
@@ -139,19 +201,6 @@ impl Cell {
         amount: Minor,
     ) {
         self.wallets.change(account, |wallet| wallet.note(at, LineKind::Correct, amount, of, id.reference().as_ref()));
-    }
-
-    /// # Errors
-    /// The refusal that the correction would get.
-    pub fn preview_correction(&self, correction: &Correction) -> Result<Preview, Refusal> {
-        let impact = match self.check_correction(correction)? {
-            Checked::Market(id, plan) => return Ok(self.market(id).ok_or(Refusal::UnknownMarket)?.preview(plan)),
-            Checked::Ticket(live) => self.impact_on_ticket(*live),
-            Checked::WriteOff(Debt { account, left, .. }) => {
-                Impact { account, least: left, most: left, collected: Minor::ZERO }
-            }
-        };
-        Ok(Preview { accounts: vec![impact], ..Preview::default() })
     }
 
     /// Those with these ids, or without any, the latest.

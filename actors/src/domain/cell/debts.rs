@@ -20,9 +20,12 @@ impl Cell {
     /// `left` is the part of the collection that the wallet could not pay.
     pub(super) fn open_debt(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, line: &CollectLine, left: Minor) {
         let account = line.account;
-        let new = Debt { account, market, since: ctx.stamp, collected: line.amount, left };
+        let mut new = Debt { account, market, since: ctx.stamp, collected: line.amount, left };
+        if left == Minor::ZERO || self.format >= format::EXACT_CORRECTIONS {
+            ctx.paid.push(new.take_paid());
+        }
         if left == Minor::ZERO {
-            return ctx.paid.push(new);
+            return;
         }
         // The market's cell has that format, so every node knows it.
         self.raise(ctx, format::CORRECTIONS);
@@ -70,7 +73,11 @@ impl Cell {
         loop {
             while let Some((account, amount)) = self.wallets.pop_repayment() {
                 if !self.admin.corrections.debts.is_empty() {
-                    ctx.paid.extend(Arc::make_mut(&mut self.admin.corrections).repay(account, amount));
+                    ctx.paid.extend(Arc::make_mut(&mut self.admin.corrections).repay(
+                        account,
+                        amount,
+                        self.format >= format::EXACT_CORRECTIONS,
+                    ));
                 }
             }
             if ctx.paid.is_empty() {

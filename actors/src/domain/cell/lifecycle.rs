@@ -121,7 +121,7 @@ impl Cell {
     }
 
     pub(super) fn open(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId) -> Result<Verdict, Refusal> {
-        self.transition(ctx, market, |market, changes| market.open(changes))
+        self.transition(ctx, market, |market, changes| market.open(changes)).inspect(|_| self.forget_revealed(market))
     }
 
     pub(super) fn suspend(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId) -> Result<Verdict, Refusal> {
@@ -198,8 +198,11 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Remove(market, runner, factor)), |cell| {
-            let format = cell.format;
+            let (format, pending) = (cell.format, cell.pending_without(market, runner)?);
             cell.transition(ctx, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
+            if let Some(pending) = pending {
+                Arc::make_mut(&mut cell.pending).insert(market, pending);
+            }
             cell.review_news(market);
             cell.spread_news(ctx, cell.news_of_removal(market, runner));
             Ok(Stored::Done)

@@ -10,7 +10,11 @@ use crate::domain::{
     format,
     listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
     market::Market,
-    matches::{EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, Scoreboard, Scored},
+    matches::{
+        EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, RuledMarket, Scoreboard,
+        Scored,
+    },
+    oversight::corrections::Fix,
     retries::{content::content, references::Stored},
     types::{EventId, MarketId, MarketStatus, Refusal, RunnerId},
 };
@@ -22,7 +26,7 @@ impl Cell {
         call: &MatchCall,
         is_firm: bool,
     ) -> Result<Verdict, Refusal> {
-        if self.format < format::MATCHES {
+        if self.format < call.format() {
             return Err(Refusal::WrongState);
         }
         let (event, content) = (call.event, content(&Call::Match(call)));
@@ -33,10 +37,14 @@ impl Cell {
             return self.create_match(ctx, fixture, is_firm);
         }
         // Not stored under a reference, which can be used again once the event exists.
-        let markets = self.markets_in(event)?.to_vec();
+        let mut markets = self.markets_in(event)?.to_vec();
         match &call.action {
             MatchAction::Create(_) => {}
-            MatchAction::Open => self.open_all(ctx, &markets)?,
+            MatchAction::Open => {
+                // The others did not wait for the approval, and may have been suspended since.
+                markets.retain(|id| !ctx.mandate.is_approved || self.revealed.contains(id));
+                self.open_all(ctx, &markets)?;
+            }
             MatchAction::Suspend => self.suspend_all(ctx, event),
             MatchAction::TurnInPlay { bet_delay_s } => {
                 markets.into_iter().for_each(|id| self.kick_off(ctx, id, *bet_delay_s));
@@ -47,7 +55,14 @@ impl Cell {
                     Ok(Stored::Done)
                 });
             }
-            MatchAction::Score { reference, .. } | MatchAction::Void { reference } => {
+            MatchAction::Rename { home, away, reference } => {
+                return self.operator_call(reference, content, |cell| {
+                    cell.rename_teams(ctx, event, home, away).map(|()| Stored::Done)
+                });
+            }
+            MatchAction::Score { reference, .. }
+            | MatchAction::Void { reference }
+            | MatchAction::Abandon { reference } => {
                 return self.decide_event(ctx, call, reference, content);
             }
         }
@@ -78,7 +93,8 @@ impl Cell {
             self.store_event(ctx.stamp, Box::new(fixture.event.clone()));
         }
         for new in missing {
-            let (definition, options) = new.define(fixture, known.start);
+            let name = new.name.clone().filter(|_| self.format < format::BOUNDED_ACTS);
+            let (definition, options) = RuledMarket { name, ..new.clone() }.define(fixture, known.start);
             let market =
                 self.add_market(ctx, definition, &options, NonRunners::None, is_firm).expect("the fixture is valid");
             known.markets.push(Scored { market, rule: new.rule.clone(), settlement: 0 });
@@ -89,9 +105,41 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    /// Why the market's match, or a proposal, keeps it from opening.
+    /// The match, if its teams can still change.
+    pub(super) fn renamable(&self, event: EventId) -> Result<&Match, Refusal> {
+        let known = self.matches.get(&event).ok_or(Refusal::NotAMatch)?;
+        let has_result = |id: &MarketId| self.market(*id).is_some_and(|market| self.known_result(market).is_some());
+        if self.markets_in(event)?.iter().any(has_result) { Err(Refusal::MarketClosed) } else { Ok(known) }
+    }
+
+    fn rename_teams(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        event: EventId,
+        home: &str,
+        away: &str,
+    ) -> Result<(), Refusal> {
+        let known = Match { home: home.into(), away: away.into(), ..self.renamable(event)?.clone() };
+        let name = format!("{home} v {away}");
+        for id in self.markets_in(event)?.to_vec() {
+            let runners = known.scored(id).into_iter().flat_map(|scored| scored.rule.runners(home, away));
+            let runner_names = runners.map(|runner| (runner.id, runner.name)).collect();
+            let update = MarketUpdate { event_name: Some(name.clone()), runner_names, ..MarketUpdate::default() };
+            self.transition(ctx, id, |market, changes| market.update(update, changes)).expect("no market is closed");
+        }
+        self.matches.insert(event, known);
+        let record = self.event(event).expect("a match has an event");
+        self.store_event(ctx.stamp, Box::new(Event { name, ..record }));
+        Ok(())
+    }
+
+    pub(super) fn scored(&self, market: &Market) -> Option<&Scored> {
+        self.matches.get(&market.definition().event)?.scored(market.id())
+    }
+
+    /// Why a result, a proposal or its match keeps the market from opening.
     pub(super) fn require_may_open(&self, now: Stamp, id: MarketId) -> Result<(), Refusal> {
-        self.require_no_proposal(id).and(self.require_no_news(id))?;
+        self.require_undecided(id).and(self.require_no_news(id))?;
         let Some(market) = self.market(id).filter(|market| market.status() != MarketStatus::Closed) else {
             return Ok(());
         };
@@ -119,8 +167,8 @@ impl Cell {
         let is_decided = |runner| rule.is_some_and(|(rule, board)| rule.decides_runner(board, runner));
         let decided = market.definition().runners.iter().zip(0..).filter(|(runner, _)| is_decided(runner.id));
         let guard = (market.status() != MarketStatus::Closed).then(|| decided.map(|(_, number)| number).collect());
-        if market.guard() != guard.as_ref() {
-            Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).set_guard(guard);
+        if !market.has_guard(self.format, guard.as_ref()) {
+            Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).set_guard(self.format, guard);
         }
     }
 
@@ -143,21 +191,29 @@ impl Cell {
         }
     }
 
-    /// Whether this pending command, as a call on the market's event, would decide the market.
+    /// Whether this pending command, as one on the market's whole event, would decide or correct the market.
     pub(super) fn would_decide(&self, command: &Command, id: MarketId) -> bool {
-        let Command::Match { call, .. } = command else { return false };
-        let is_own = self.market(id).is_some_and(|market| market.definition().event == call.event);
-        is_own
-            && match (&call.action, self.matches.get(&call.event)) {
-                (MatchAction::Score { report, .. }, Some(known)) => {
-                    known.board.with(*report).is_ok_and(|board| known.decides(id, board))
-                }
-                (action, _) => matches!(action, MatchAction::Void { .. }),
+        let event = self.market(id).map(|market| market.definition().event);
+        match command {
+            Command::Correct(correction) => {
+                matches!(correction.fix, Fix::VoidSpan { event: own, .. } if Some(own) == event)
             }
+            Command::Match { call, .. } if Some(call.event) == event => {
+                match (&call.action, self.matches.get(&call.event)) {
+                    (MatchAction::Score { report, .. }, Some(known)) => {
+                        // Every price depends on a goal that cannot take effect before the approval.
+                        let has_late_goal = self.format >= format::RESULTS_REST && !known.board.takes_goal_of(*report);
+                        has_late_goal || known.board.with(*report).is_ok_and(|board| known.decides(id, board))
+                    }
+                    (action, _) => matches!(action, MatchAction::Void { .. } | MatchAction::Abandon { .. }),
+                }
+            }
+            _ => false,
+        }
     }
 
     /// Fails only if no market is open afterwards.
-    fn open_all(&mut self, ctx: &mut ApplyContext<'_>, markets: &[MarketId]) -> Result<(), Refusal> {
+    pub(super) fn open_all(&mut self, ctx: &mut ApplyContext<'_>, markets: &[MarketId]) -> Result<(), Refusal> {
         let results: Vec<_> =
             markets.iter().map(|id| self.require_may_open(ctx.stamp, *id).and_then(|()| self.open(ctx, *id))).collect();
         if results.iter().any(Result::is_ok) {
@@ -178,7 +234,7 @@ impl Cell {
     fn kick_off(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId, bet_delay_s: Option<u16>) {
         let Some(market) = self.market(id).filter(|market| market.status() != MarketStatus::Closed) else { return };
         let bet_delay_s = bet_delay_s.unwrap_or(market.definition().bet_delay_s);
-        if self.require_no_proposal(id).and_then(|()| self.turn_in_play(ctx, id, bet_delay_s)).is_err() {
+        if self.require_undecided(id).and_then(|()| self.turn_in_play(ctx, id, bet_delay_s)).is_err() {
             let _ = self.suspend(ctx, id);
             self.set_missed_start(id, true);
         }
@@ -240,7 +296,7 @@ impl Match {
     }
 
     /// Full time also ends the markets without a rule.
-    fn decides(&self, market: MarketId, board: Scoreboard) -> bool {
+    pub(super) fn decides(&self, market: MarketId, board: Scoreboard) -> bool {
         self.scored(market).map_or(board.full_time.is_some(), |scored| scored.rule.is_decided(board))
     }
 }

@@ -70,6 +70,7 @@ impl Cell {
         }
         self.with_context(stamp, out, |cell, ctx| cell.recover_payments(ctx, latest));
         self.recover_log(latest);
+        self.stop_rests();
         for id in self.markets.live_after(None).collect::<Vec<_>>() {
             let slot = self.markets.get_mut(&id).expect("it was listed");
             Arc::make_mut(&mut slot.market).skip_sequences(latest.and_then(|cell| cell.market(id)), SEQUENCE_JUMP);
@@ -90,7 +91,10 @@ impl Cell {
     /// Expires the proposals, and applies what `latest` has restricted: roles, the policy and accounts.
     fn recover_admin(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
         self.expire_approvals(ctx.stamp);
-        let later = latest.unwrap_or(self).admin.clone();
+        let mut later = latest.unwrap_or(self).admin.clone();
+        if latest.is_some_and(|cell| cell.format < format::BOUNDED_ACTS) {
+            later.grant_odds();
+        }
         if later.policy.four_eyes || later.safeguards.binds_staff || later.approvals.count() > 0 {
             Arc::make_mut(&mut self.admin.approvals).skip_ids(&later.approvals, APPROVALS_JUMP);
         }

@@ -56,7 +56,10 @@ impl Cell {
                 earlier.definition().runners.iter().filter(|runner| earlier.require_runner(runner.id).is_err());
             let removed = removed.filter(|runner| new.definition().runners.iter().any(|same| same.is_same(runner)));
             known.extend(removed.map(|runner| News::NonRunner(runner.id)));
-            let has_winners = matches!(earlier.result(), Some(MarketResult::Fractions(_)));
+            let has_winners = matches!(
+                self.known_result(earlier),
+                Some(MarketResult::Fractions(_) | MarketResult::FinishingOrder(_))
+            );
             known.extend((has_winners && winners_tell(earlier, new)).then_some(News::Result));
         }
         if !known.is_empty() && self.format >= format::KNOWN_OUTCOMES {

@@ -1,19 +1,24 @@
 //! Settles, corrects or voids the markets of an event in one step.
 
+use std::collections::BTreeSet;
+
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
+    format,
     market::Market,
-    matches::{MatchAction, MatchCall, Scoreboard},
+    matches::{MatchAction, MatchCall, Scoreboard, Scored},
     retries::references::{Key, Known, Stored},
     types::{EventId, MarketId, MarketResult, MarketStatus, Reference, Refusal},
 };
 
-/// What a score or a void would do.
+/// What a score, an abandonment or a void would do.
 #[derive(Default)]
 pub(super) struct Ruling {
     board: Option<Scoreboard>,
     pub results: Vec<(MarketId, MarketResult)>,
+    /// Markets in which the same result rests.
+    repeated: Vec<MarketId>,
     /// Markets that get no result yet, but whose result depends on a new half-time score.
     pub affected: Vec<MarketId>,
     pub is_correction: bool,
@@ -21,34 +26,56 @@ pub(super) struct Ruling {
 
 impl Cell {
     /// A score leaves alone the markets that were settled by hand, and those that are final.
-    pub(super) fn ruling(&self, call: &MatchCall) -> Result<Ruling, Refusal> {
-        let report = match call.action {
-            MatchAction::Score { report, .. } => report,
-            MatchAction::Void { .. } => {
-                let is_unsettled = |id: &&MarketId| self.market(**id).is_some_and(|market| market.settlement() == 0);
-                let results =
-                    self.markets_in(call.event)?.iter().filter(is_unsettled).map(|id| (*id, MarketResult::Void));
-                return Ok(Ruling { results: results.collect(), ..Ruling::default() });
+    pub(super) fn ruling(&self, event: EventId, action: &MatchAction) -> Result<Ruling, Refusal> {
+        let mut ruling = Ruling::default();
+        let report = match *action {
+            MatchAction::Score { report, .. } => Some(report),
+            MatchAction::Void { .. } | MatchAction::Abandon { .. } => {
+                let is_void = matches!(action, MatchAction::Void { .. });
+                let markets = self.markets_in(event)?.iter().filter_map(|id| self.market(*id));
+                let open = markets
+                    .filter(|market| self.known_result(market).is_none() && (is_void || self.scored(market).is_none()));
+                ruling.results.extend(open.map(|market| (market.id(), MarketResult::Void)));
+                if is_void {
+                    return Ok(ruling);
+                }
+                None
             }
-            _ => return Ok(Ruling::default()),
+            _ => return Ok(ruling),
         };
-        let known = self.matches.get(&call.event).ok_or(Refusal::NotAMatch)?;
-        let board = known.board.with(report)?;
-        let mut ruling = Ruling { board: Some(board), ..Ruling::default() };
-        for scored in &known.markets {
-            let follows = |market: &&Market| market.settlement() == scored.settlement && !market.finalised();
-            let Some(market) = self.market(scored.market).filter(follows) else { continue };
-            let due = scored.rule.result(board, market.definition()).filter(|due| market.result() != Some(due));
-            let Some(result) = due else {
-                let is_affected = scored.rule.needs_half_time() && board.half_time != known.board.half_time;
-                ruling.affected.extend(is_affected.then_some(scored.market));
+        let known = self.matches.get(&event).ok_or(Refusal::NotAMatch)?;
+        let board = match report {
+            Some(report) => known.board.with(report)?,
+            None if known.board.full_time.is_some() => return Err(Refusal::ScoreConflict),
+            None => known.board,
+        };
+        ruling.board = Some(board);
+        for Scored { market: id, rule, settlement } in &known.markets {
+            let follows = |market: &&Market| market.settlement() == *settlement && !market.finalised();
+            let Some(market) = self.market(*id).filter(follows) else { continue };
+            let due = match report {
+                Some(_) => rule.result(board, market.definition()),
+                None => Some(rule.abandoned(board, market.definition())),
+            };
+            let Some(result) = due.filter(|due| market.result() != Some(due)) else {
+                let is_affected = rule.needs_half_time() && board.half_time != known.board.half_time;
+                ruling.affected.extend(is_affected.then_some(*id));
                 continue;
             };
             if market.settling() {
                 return Err(Refusal::Busy);
             }
-            ruling.is_correction |= scored.settlement > 0;
-            ruling.results.push((scored.market, result));
+            // A report says nothing about the periods that it leaves out.
+            let names_end = report.is_none_or(|report| rule.last_score(report).is_some());
+            let names_half = rule.needs_half_time() && report.is_some_and(|report| report.half_time.is_some());
+            match self.pending.get(id) {
+                Some(pending) if pending.result == result => ruling.repeated.extend(names_end.then_some(*id)),
+                Some(_) if !names_end && !names_half => {}
+                pending => {
+                    ruling.is_correction |= *settlement > 0 || pending.is_some();
+                    ruling.results.push((*id, result));
+                }
+            }
         }
         Ok(ruling)
     }
@@ -61,30 +88,69 @@ impl Cell {
         reference: &Reference,
         content: u64,
     ) -> Result<Verdict, Refusal> {
+        let mut action = call.action.clone();
+        // An approved score's goal took effect when it was proposed, and others may have followed.
+        if let (MatchAction::Score { report, .. }, Some(known)) = (&mut action, self.matches.get(&call.event))
+            && ctx.mandate.is_approved
+            && known.board.takes_goal_of(*report)
+        {
+            report.live = None;
+        }
         let is_new = self.lookup_call(Key::operator(reference), content) == Known::New;
-        let Ruling { board, results, .. } = if is_new { self.ruling(call)? } else { Ruling::default() };
+        let Ruling { board, results, repeated, .. } =
+            if is_new { self.ruling(call.event, &action)? } else { Ruling::default() };
         self.operator_call(reference, content, |cell| {
             for (id, result) in results {
-                cell.settle_or_correct(ctx, id, result);
-                let (settlement, known) =
-                    (cell.market(id).map_or(0, Market::settlement), cell.matches.get_mut(&call.event));
-                let scored = known.filter(|_| board.is_some()).into_iter().flat_map(|known| &mut known.markets);
-                scored.filter(|scored| scored.market == id).for_each(|scored| scored.settlement = settlement);
+                cell.settle_or_correct(ctx, id, result, board.is_some());
+            }
+            if ctx.mandate.rest_s.is_none() {
+                repeated.into_iter().for_each(|id| cell.pay_pending(ctx, id));
             }
             board.into_iter().for_each(|board| cell.show_score(ctx, call.event, board));
             Ok(Stored::Done)
         })
     }
 
-    fn settle_or_correct(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId, result: MarketResult) {
+    fn settle_or_correct(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId, result: MarketResult, is_score: bool) {
         if self.market(id).is_some_and(|market| market.status() == MarketStatus::Inactive) {
             self.transition(ctx, id, Market::skip_opening).expect("the market exists");
         }
-        let settled = self.begin_payout(ctx, id, |market, changes| match market.settlement() {
-            0 => market.begin_settlement(result, changes),
-            _ => market.resettle(result, changes),
-        });
+        let settled = match self.market(id).map_or(0, Market::settlement) {
+            0 => self.give_result(ctx, id, result, is_score),
+            _ => self.begin_payout(ctx, id, is_score, |market, changes| market.resettle(result, changes)),
+        };
         settled.expect("a ruling has only results that fit");
+    }
+
+    /// Whether the market's present result is the score's.
+    pub(super) fn follows_score(&self, market: &Market) -> bool {
+        self.scored(market).is_some_and(|scored| scored.settlement == market.settlement())
+    }
+
+    /// Records that it is.
+    pub(super) fn follow_score(&mut self, id: MarketId) {
+        let Some((event, settlement)) = self.market(id).map(|it| (it.definition().event, it.settlement())) else {
+            return;
+        };
+        let markets = self.matches.get_mut(&event).into_iter().flat_map(|known| &mut known.markets);
+        markets.filter(|scored| scored.market == id).for_each(|scored| scored.settlement = settlement);
+    }
+
+    /// The markets that a score settled and that have stopped following it, although staff may only have corrected bets
+    /// there in an older format. Each has the result that the score gives now.
+    pub(super) fn strayed(&self) -> impl Iterator<Item = (&Market, MarketResult)> {
+        let corrected = self.admin.corrections.made.values().filter_map(|made| made.correction.fix.market());
+        BTreeSet::from_iter(corrected).into_iter().filter_map(|id| {
+            let market = self.market(id).filter(|market| !market.finalised() && !self.follows_score(market))?;
+            let (scored, known) = (self.scored(market)?, self.matches.get(&market.definition().event)?);
+            Some((market, scored.rule.result(known.board, market.definition()).filter(|_| scored.settlement > 0)?))
+        })
+    }
+
+    /// Migrates those of them whose result is still right.
+    pub(super) fn follow_scores_again(&mut self) {
+        let right = self.strayed().filter(|(market, due)| market.result() == Some(due));
+        Vec::from_iter(right.map(|(market, _)| market.id())).into_iter().for_each(|id| self.follow_score(id));
     }
 
     /// A goal, also one that is taken back, suspends every market and cancels the orders that were priced without it.
@@ -95,6 +161,9 @@ impl Cell {
         let is_goal = before.live.unwrap_or_default() != board.live.unwrap_or_default();
         let of_half_time = known.markets.iter().filter(|scored| scored.rule.needs_half_time());
         let halved = Vec::from_iter(of_half_time.filter(|_| before.half_time != board.half_time).map(|it| it.market));
+        let ids = known.markets.iter().map(|scored| scored.market);
+        let undecided = Vec::from_iter(ids.filter(|id| known.decides(*id, before) && !known.decides(*id, board)));
+        self.note_revealed(undecided);
         self.expire_scores(ctx.stamp, event, before, board);
         for id in self.markets_in(event).unwrap_or_default().to_vec() {
             let is_news = is_goal || halved.contains(&id);
@@ -103,6 +172,9 @@ impl Cell {
             let is_suspended = is_due && self.suspend(ctx, id).is_ok();
             if is_suspended && is_news {
                 self.transition(ctx, id, Market::cancel_lapsing).expect("the market exists");
+            }
+            if is_news && self.format >= format::CONSISTENT_PRICES {
+                self.end_prices(id);
             }
             self.rule_out(ctx, id);
         }

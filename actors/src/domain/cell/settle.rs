@@ -1,10 +1,12 @@
 //! Settlement in bounded steps. Each step is a deadline, so the cell serves other commands in between.
 
+use std::{cmp::Reverse, sync::Arc};
+
 use stakehold_raft::{machine::Stamp, reached};
 
 use super::{
     Cell,
-    apply_context::{ApplyContext, TransferKinds},
+    apply_context::{ApplyContext, TRADING, TransferKinds},
     lifecycle::Call,
 };
 use crate::domain::{
@@ -12,8 +14,11 @@ use crate::domain::{
     format,
     market::{Changes, Market},
     ordering::deadlines::Deadline,
-    retries::{content::content, references::Stored},
-    types::{MarketId, MarketResult, Reference, Refusal},
+    retries::{
+        content::content,
+        references::{Key, Known, Stored},
+    },
+    types::{MarketId, MarketResult, Reference, Refusal, WinFraction},
 };
 
 /// Accounts paid per step, about a millisecond of work.
@@ -27,13 +32,22 @@ impl Cell {
         result: MarketResult,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.operator_call(reference, content(&Call::Settle(market, &result)), |cell| {
-            cell.check_finishing_order(market, &result)?;
-            let news = cell.news_of_result(market, &result);
-            cell.begin_payout(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
-            cell.spread_news(ctx, news);
-            Ok(Stored::Done)
-        })
+        let content =
+            self.content_of_result(market, &result, reference, |result| content(&Call::Settle(market, result)));
+        self.operator_call(reference, content, |cell| cell.settle_by_hand(ctx, market, result))
+    }
+
+    fn settle_by_hand(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        market: MarketId,
+        result: MarketResult,
+    ) -> Result<Stored, Refusal> {
+        self.check_finishing_order(market, &result)?;
+        let news = self.news_of_result(market, &result);
+        self.give_result(ctx, market, result, false)?;
+        self.spread_news(ctx, news);
+        Ok(Stored::Done)
     }
 
     pub(super) fn resettle(
@@ -43,11 +57,40 @@ impl Cell {
         result: MarketResult,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.operator_call(reference, content(&Call::Resettle(market, &result)), |cell| {
+        let content =
+            self.content_of_result(market, &result, reference, |result| content(&Call::Resettle(market, result)));
+        self.operator_call(reference, content, |cell| {
+            if cell.pending.contains_key(&market) {
+                return cell.settle_by_hand(ctx, market, result);
+            }
             cell.check_finishing_order(market, &result)?;
-            cell.begin_payout(ctx, market, |market, changes| market.resettle(result, changes))?;
+            cell.begin_payout(ctx, market, false, |market, changes| market.resettle(result, changes))?;
             Ok(Stored::Done)
         })
+    }
+
+    /// A caller that names only the winners gets the losers filled in from the runners of that moment. So its retry lacks
+    /// those that have been removed since, and is still the same call.
+    fn content_of_result(
+        &self,
+        id: MarketId,
+        result: &MarketResult,
+        reference: &Reference,
+        content: impl Fn(&MarketResult) -> u64,
+    ) -> u64 {
+        let is_reused = |content: &u64| self.lookup_call(Key::operator(reference), *content) == Known::Reused;
+        let own = content(result);
+        let market = self.market(id).filter(|_| self.format >= format::RESULTS_REST && is_reused(&own));
+        let (Some(market), MarketResult::Fractions(mut fractions)) = (market, result.clone()) else { return own };
+        let mut removed = Vec::from_iter(market.state().removed_at);
+        removed.sort_by_key(|(_, at)| Reverse(*at));
+        let mut earlier = removed.into_iter().map(|(runner, _)| {
+            fractions.push((runner, WinFraction { numerator: 0, denominator: 1 }));
+            fractions
+                .sort_by_cached_key(|(id, _)| market.definition().runners.iter().position(|runner| runner.id == *id));
+            content(&MarketResult::Fractions(fractions.clone()))
+        });
+        earlier.find(|content| !is_reused(content)).unwrap_or(own)
     }
 
     /// Gives the market a result, and schedules the first step.
@@ -55,9 +98,17 @@ impl Cell {
         &mut self,
         ctx: &mut ApplyContext<'_>,
         id: MarketId,
+        is_score: bool,
         act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         self.transition(ctx, id, act)?;
+        if self.pending.contains_key(&id) {
+            Arc::make_mut(&mut self.pending).remove(&id);
+        }
+        if is_score {
+            self.follow_score(id);
+        }
+        self.forget_revealed(id);
         self.review_news(id);
         self.derive_guards(id);
         self.head.deadlines.set(ctx.stamp, Deadline::Settlement(id));
@@ -79,6 +130,9 @@ impl Cell {
             _ => TransferKinds { credit: CreditKind::Correction, collect: CollectKind::Correction },
         };
         let step = self.head.accounts_per_step as usize;
+        if kinds.credit == CreditKind::Settlement && self.format >= format::PLAYED_STAKES {
+            self.on_market(ctx, id, TRADING, |market, changes| market.release_unstaked(step, changes));
+        }
         let finished = self.on_market(ctx, id, kinds, |market, changes| market.settlement_step(step, changes));
         self.record_results(ctx.stamp, id, paid, step);
         if finished == Some(false) {

@@ -11,6 +11,7 @@
 //! number of markets, then for each:
 //!   id, market, funding
 //!   supplement                                         format 12
+//!   stakes of sliced matches, trail of the holds       format 13
 //!   verdicts                                           format 3
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
@@ -37,6 +38,7 @@
 //! whether there are unpaid withdrawals                 format 13
 //! safeguards, tallies, feeds' timeouts                 format 13
 //! lost withdrawals, markets' news                      format 13
+//! pending results, revealed markets, tickets' stakes   format 13
 //! buckets of links, key recoveries, notices; unlinked  format 13
 //! ```
 //!
@@ -104,7 +106,8 @@ impl Cell {
         let (by_market, is_filed) = (format >= format::ANSWERS_BY_MARKET, format >= format::ORDERS_ARE_FILED);
         let markets = self.markets.iter().flat_map(move |slot| {
             let market = bytes(&(slot.market.id(), &*slot.market, &*slot.funding));
-            let supplement = (format >= format::MARKET_SAFEGUARDS).then(|| bytes(slot.market.saved_supplement()));
+            let supplement =
+                (format >= format::MARKET_SAFEGUARDS).then(|| slot.market.write_supplement(format, Vec::new()));
             let verdicts = by_market.then(|| slot.verdicts.chunks()).into_iter().flatten();
             let archive = is_filed.then(|| bytes(&slot.archive));
             let extension = (format >= format::MARKET_OPTIONS)
@@ -171,12 +174,16 @@ impl Cell {
     fn safeguard_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let admin = &self.admin;
         let small = (admin.safeguards, &*admin.tallies, &admin.feed_timeouts, &*self.lost_withdrawals, &*self.news);
-        iter::once_with(move || bytes(&small)).chain(admin.people.care.chunks())
+        let results = (&*self.pending, &*self.revealed, &*self.ticket_stakes);
+        iter::once_with(move || bytes(&(small, results))).chain(admin.people.care.chunks())
     }
 
     fn read_safeguards(&mut self, bytes: &mut &[u8]) -> Result<(), String> {
         let (admin, (safeguards, tallies, feed_timeouts, lost, news)) = (&mut self.admin, take(bytes, "safeguards")?);
         (admin.safeguards, admin.tallies, admin.feed_timeouts) = (safeguards, Arc::new(tallies), feed_timeouts);
+        let (pending, revealed, ticket_stakes) = take(bytes, "pending results")?;
+        (self.pending, self.revealed, self.ticket_stakes) =
+            (Arc::new(pending), Arc::new(revealed), Arc::new(ticket_stakes));
         admin.people.care = Care::read(bytes).map_err(|e| format!("the snapshot's links are unreadable: {e}"))?;
         (self.lost_withdrawals, self.news) = (Arc::new(lost), Arc::new(news));
         Vec::from_iter(self.market_ids()).into_iter().for_each(|id| self.derive_guards(id));
@@ -244,7 +251,7 @@ impl Cell {
         for _ in 0..count {
             let (id, mut market, funding): (MarketId, Market, Funding) = take(rest, "markets")?;
             if format >= format::MARKET_SAFEGUARDS {
-                market.restore_supplement(take(rest, "market supplement")?);
+                take_supplement(rest, format, &mut market)?;
             }
             let mut verdicts =
                 if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
@@ -327,6 +334,9 @@ impl Cell {
             has_unpaid_withdrawals,
             lost_withdrawals: Arc::default(),
             news: Arc::default(),
+            pending: Arc::default(),
+            revealed: Arc::default(),
+            ticket_stakes: Arc::default(),
             admin,
             protections,
             cases,
@@ -351,11 +361,15 @@ fn details_bytes(slot: &MarketSlot, format: u16) -> Vec<u8> {
     let written = bytes(&(slot.market.saved_extension(), &slot.details, &slot.filing));
     match &slot.archive {
         ArchiveState::Filing(market, ..) if format >= format::CORRECTIONS => {
-            plain::write(&(market.saved_supplement(), market.saved_extension()), written)
+            plain::write(&market.saved_extension(), market.write_supplement(format, written))
         }
         ArchiveState::Filing(market, ..) => plain::write(&market.saved_extension(), written),
         _ => written,
     }
+}
+
+fn take_supplement(bytes: &mut &[u8], format: u16, market: &mut Market) -> Result<(), String> {
+    market.read_supplement(format, bytes).map_err(|e| format!("the snapshot's market supplement cannot be read: {e}"))
 }
 
 fn take_details(
@@ -369,7 +383,7 @@ fn take_details(
     let filing = take(bytes, "filing state")?;
     if let ArchiveState::Filing(market, ..) = archive {
         if format >= format::CORRECTIONS {
-            Arc::make_mut(market).restore_supplement(take(bytes, "market supplement")?);
+            take_supplement(bytes, format, Arc::make_mut(market))?;
         }
         Arc::make_mut(market).restore_extension(take(bytes, "market extension")?);
     }

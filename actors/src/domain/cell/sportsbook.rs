@@ -5,17 +5,20 @@
 //! - `booking`: the same for a ticket with a booking, whose cell serves the bet delay.
 //! - `settling`: outcomes, returns and corrections.
 //! - `money`: stakes and payouts.
-//! - `offers`, `legs`: the market's side.
+//! - `offers`, `legs`, `stakes`: the market's side.
+//! - `matches`: prices across the markets of a match.
 //! - `views`: reads.
 
 mod amending;
 mod booking;
 mod legs;
+mod matches;
 mod money;
 mod offers;
 mod placing;
 mod reserving;
 mod settling;
+mod stakes;
 mod views;
 
 use stakehold_raft::CellId;
@@ -38,6 +41,7 @@ impl Cell {
         if self.format < format::SPORTSBOOK {
             return Err(Refusal::WrongState);
         }
+        let conflicts = self.conflicts_of(ctx, &command);
         match command {
             BookCommand::Place(priced) => return self.place_ticket(ctx, priced, false).map(Verdict::Ticket),
             BookCommand::Hold(priced) => return self.place_ticket(ctx, priced, true).map(Verdict::Ticket),
@@ -50,7 +54,9 @@ impl Cell {
             }
             BookCommand::SetOffer { market, offer } => self.set_offer(market, offer)?,
             BookCommand::SetOdds { market, odds } => self.set_odds(market, odds)?,
+            BookCommand::SetMatchOdds { event, odds } => self.set_match_odds(event, odds)?,
         }
+        conflicts.into_iter().for_each(|id| self.end_conflict(ctx.stamp, id));
         Ok(Verdict::Done)
     }
 

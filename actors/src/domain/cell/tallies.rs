@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Cell, apply_context::ApplyContext, approvals::Scrutiny};
+use super::{Cell, apply_context::ApplyContext, scrutiny::Scrutiny};
 use crate::domain::{
     command::{Command, Oversight},
     format,

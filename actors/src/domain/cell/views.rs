@@ -198,8 +198,8 @@ impl Cell {
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));
         let margin = slot.market.margin(instruction.account());
-        let least = slot.market.entrance(instruction.account());
-        Needed::Funds(exposure.map_or(Minor::ZERO, |exposure| (exposure.max(least) - margin).or_zero()))
+        let needed = exposure.map(|exposure| slot.market.margin_for(instruction.account(), exposure));
+        Needed::Funds(needed.map_or(Minor::ZERO, |needed| (needed - margin).or_zero()))
     }
 
     /// Whether a running settlement has yet to pay the account.

@@ -14,6 +14,11 @@ impl Market {
         Minor((sum / 100).min(i128::from(Minor::MAX_AMOUNT.0) + 1) as i64)
     }
 
+    /// All the money that accounts have put up, for matched and unmatched orders, with the same cap.
+    pub(crate) fn put_up(&self) -> Minor {
+        Minor(self.margins.min(i128::from(Minor::MAX_AMOUNT.0) + 1) as i64)
+    }
+
     /// The most runners that one result can pay.
     pub(crate) fn most_winners(&self) -> i64 {
         if self.definition.has_lines() { self.runners.len() as i64 / 2 } else { self.definition.winners.into() }

@@ -53,7 +53,7 @@ impl Market {
         let account = self.account_number(batch.account);
         let (margin, after) = (self.margin_of(account), self.exposure_if_all_open(account, &orders));
         self.check_caps(margin, after, event_exposure_others)?;
-        self.check_funds(margin, after.max(self.entrance(batch.account)), funded)?;
+        self.check_funds(margin, self.margin_for(batch.account, after), funded)?;
 
         let account = account.unwrap_or_else(|| self.accounts.enter(batch.account));
         let (first, mut self_cancels) = (OrderNo(self.order_count()), SelfCancels::new());

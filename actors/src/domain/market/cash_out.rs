@@ -90,7 +90,7 @@ impl Market {
         if value < worst_before.min(Minor::ZERO) {
             return Err(Refusal::ExposureWouldRise);
         }
-        let bound = || self.guard().map(|_| self.least_fair_value(&market, account, &targets));
+        let bound = || self.supplement.guard.as_ref().map(|_| self.least_fair_value(&market, account, &targets));
         if call.min_value.or_else(bound).is_some_and(|least| value < least) {
             return Err(Refusal::ValueTooLow);
         }

@@ -135,10 +135,15 @@ impl Market {
         }
     }
 
-    /// The minimum funding for the account's next order: one minor unit for its first in this market, otherwise zero.
-    /// Without it, a risk-free order could be placed for an account that does not exist. Any excess is released.
-    pub fn entrance(&self, account: AccountId) -> Minor {
-        if self.account_number(account).is_none() { FIRST_FUNDING_MIN } else { Minor::ZERO }
+    /// The margin that the account needs for an order that gives it this exposure. That includes its [hold](super::holds).
+    ///
+    /// Its first order in the market needs at least one minor unit. Otherwise a risk-free order could be placed for an
+    /// account that does not exist. Any excess is released.
+    pub fn margin_for(&self, account: AccountId, exposure: Minor) -> Minor {
+        match self.account_number(account) {
+            None => exposure.max(FIRST_FUNDING_MIN),
+            Some(_) => exposure + self.set_aside(account).unwrap_or_default(),
+        }
     }
 
     pub(super) fn check_funds(&self, margin: Minor, after: Minor, funded: Minor) -> Result<(), PlaceError> {

@@ -9,10 +9,12 @@ use super::{
     Changes, Market,
     matched::Matched,
     restatements::{Amounts, Removal},
+    slices,
 };
 use crate::domain::{
+    format::EXACT_CORRECTIONS,
     listing::options::NonRunners,
-    oversight::corrections::{Bets, Fix, Impact, MATCHES_MAX, Preview},
+    oversight::corrections::{Bets, Fix, MATCHES_MAX},
     records::{self, FillKind},
     trading::{
         book::opposite,
@@ -24,30 +26,46 @@ use crate::domain::{
 /// A correction that the market, as it is now, cannot refuse.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
-    /// The matches that change, with their new price, or `None` if they become void.
-    changes: Vec<(Matched, Option<u32>)>,
+    pub(super) changes: Vec<Change>,
     /// The index of the runner that is removed or gets another factor, and the factor.
     factor: Option<(u16, u32)>,
     /// The result by which a settled market is settled again.
     result: Option<MarketResult>,
 }
 
-/// The matches that are voided together.
+impl Plan {
+    pub fn matches(&self) -> usize {
+        self.changes.len()
+    }
+}
+
+/// A match with its new stake and price. Without a stake it is void.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Change {
+    pub old: Matched,
+    pub stake: Minor,
+    pub price: u32,
+}
+
+impl Change {
+    pub fn void(old: Matched) -> Self {
+        Self { old, stake: Minor::ZERO, price: old.price }
+    }
+
+    /// Takes one side of the old match out of the positions, and puts that of the new one in.
+    pub fn apply(&self, positions: &mut Positions, side: Side) {
+        let position = positions.get_mut(self.old.runner);
+        position.fill(opposite(side), self.old.stake, liability(self.old.stake, self.old.price));
+        position.fill(side, self.stake, liability(self.stake, self.price));
+    }
+}
+
+/// The matches that balance each other.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum BalancedSet {
     Direct((u16, u32)),
     Cross(OrderId),
     Auction(u16),
-}
-
-impl BalancedSet {
-    fn of(matched: &Matched) -> Self {
-        match matched.kind {
-            FillKind::Direct => Self::Direct(matched.id()),
-            FillKind::Cross => Self::Cross(matched.taker),
-            FillKind::StartingPrice => Self::Auction(matched.runner),
-        }
-    }
 }
 
 impl Market {
@@ -92,11 +110,14 @@ impl Market {
         Ok(Plan { changes, factor, result })
     }
 
-    fn plan_prices(&self, price: impl Fn(&Matched) -> Option<u32>) -> Vec<(Matched, Option<u32>)> {
-        self.standing_matches().map(|old| (old, price(&old))).filter(|(old, new)| Some(old.price) != *new).collect()
+    fn plan_prices(&self, price: impl Fn(&Matched) -> Option<u32>) -> Vec<Change> {
+        let changed = self.standing_matches().filter(|old| price(old) != Some(old.price));
+        changed
+            .map(|old| price(&old).map_or(Change::void(old), |price| Change { old, stake: old.stake, price }))
+            .collect()
     }
 
-    fn plan_void(&self, bets: &Bets) -> Result<Vec<(Matched, Option<u32>)>, Refusal> {
+    fn plan_void(&self, bets: &Bets) -> Result<Vec<Change>, Refusal> {
         let orders = BTreeSet::from_iter(&bets.orders);
         let mut unmatched = orders.clone();
         self.standing_matches().flat_map(|matched| matched.customers()).for_each(|(_, id)| _ = unmatched.remove(&id));
@@ -110,9 +131,23 @@ impl Market {
         let is_chosen = |matched: &Matched| {
             bets.span.is_none_or(|(from, to)| (from..=to).contains(&matched.at)) && matched.customers().any(is_named)
         };
-        let sets: BTreeSet<_> = self.standing_matches().filter(is_chosen).map(|one| BalancedSet::of(&one)).collect();
-        let void = self.standing_matches().filter(|matched| sets.contains(&BalancedSet::of(matched)));
-        let changes: Vec<_> = void.map(|matched| (matched, None)).take(MATCHES_MAX + 1).collect();
+        let is_exact = self.supplement.format >= EXACT_CORRECTIONS;
+        let set_of = |matched: &Matched| match matched.kind {
+            FillKind::Cross => BalancedSet::Cross(matched.taker),
+            FillKind::StartingPrice if !is_exact => BalancedSet::Auction(matched.runner),
+            FillKind::StartingPrice | FillKind::Direct => BalancedSet::Direct(matched.id()),
+        };
+        let chosen = self.standing_matches().filter(is_chosen).take(MATCHES_MAX + 1);
+        let mut sets: BTreeMap<_, _> = chosen.map(|matched| (set_of(&matched), Vec::new())).collect();
+        for matched in self.standing_matches() {
+            sets.entry(set_of(&matched)).and_modify(|set| set.push(matched));
+        }
+        let void = |set: Vec<Matched>| match is_exact {
+            true => slices::void(&set, is_chosen),
+            false => set.into_iter().map(Change::void).collect(),
+        };
+        let mut changes = Vec::from_iter(sets.into_values().flat_map(void));
+        changes.sort_by_key(|change| change.old.id());
         match changes.len() {
             0 => Err(Refusal::NothingToCorrect),
             1..=MATCHES_MAX => Ok(changes),
@@ -123,23 +158,25 @@ impl Market {
     /// The customers' sides of the matches that the plan voids one by one.
     pub(crate) fn voided_by(&self, plan: &Plan) -> Vec<records::Fill> {
         let void = plan.changes.iter().filter(|_| plan.factor.is_none());
-        void.flat_map(|(matched, _)| self.records_of(*matched)).collect()
+        void.flat_map(|&Change { old, stake, .. }| self.records_of(Matched { stake: old.stake - stake, ..old }))
+            .collect()
     }
 
     /// The accounts whose matches the plan changes.
     pub(crate) fn parties_to(&self, plan: &Plan) -> BTreeSet<AccountId> {
-        let customers = plan.changes.iter().flat_map(|(matched, _)| matched.customers());
+        let customers = plan.changes.iter().flat_map(|change| change.old.customers());
         customers.map(|(account, _)| self.accounts[account as usize].id).collect()
     }
 
     /// In a settled market, continue as after [`Market::resettle`].
     pub(crate) fn correct(&mut self, plan: Plan, out: &mut Changes) {
         self.begin(out);
+        self.extend_trail(&plan.changes);
         for (account, (_, most)) in self.gains(&plan) {
             self.hold_gain(account, most);
         }
-        for &(matched, price) in &plan.changes {
-            self.change_match(matched, price, plan.factor.is_none(), out);
+        for change in &plan.changes {
+            self.change_match(change, plan.factor.is_none(), out);
         }
         if let Some((runner, factor)) = plan.factor {
             self.set_factor(runner, factor, out);
@@ -162,58 +199,47 @@ impl Market {
         self.finish(out, true);
     }
 
-    /// Runs the plan on a copy.
-    pub(crate) fn preview(&self, plan: Plan) -> Preview {
-        let (matches, stake) = (plan.changes.len() as u64, plan.changes.iter().map(|(old, _)| old.stake).sum());
-        let (gains, mut copy, mut out) = (self.gains(&plan), self.clone(), Changes::default());
-        copy.correct(plan, &mut out);
-        if copy.settling() {
-            out.clear();
-            copy.settlement_step(usize::MAX, &mut out);
-        }
-        let collected = BTreeMap::from_iter(out.collects);
-        let kept = |market: &Self, id| market.account(id).map(|own| own.settled.net - own.settled.commission);
-        let impact = |(account, gain): (AccountId, (Minor, Minor))| {
-            let change = kept(&copy, account).unwrap_or_default() - kept(self, account).unwrap_or_default();
-            let (least, most) = if self.result().is_some() { (change, change) } else { gain };
-            Impact { account, least, most, collected: collected.get(&account).copied().unwrap_or_default() }
-        };
-        Preview { matches, stake, accounts: gains.into_iter().map(impact).collect() }
+    /// What each party gains in the result that is worst for it, and in the best.
+    pub(super) fn gains(&self, plan: &Plan) -> BTreeMap<AccountId, (Minor, Minor)> {
+        let customers = self.gains_by_index(plan).into_iter();
+        customers.filter_map(|(account, range)| Some((self.accounts[account? as usize].id, range))).collect()
     }
 
-    /// What each party gains in the result that is worst for it, and in the best.
-    fn gains(&self, plan: &Plan) -> BTreeMap<AccountId, (Minor, Minor)> {
-        let mut differences: BTreeMap<u32, [Positions; 2]> = BTreeMap::new();
-        for (matched, price) in &plan.changes {
-            for (side, (account, _)) in matched.sides().filter_map(|(side, party)| Some((side, party?))) {
-                let [gain, loss] = differences.entry(account).or_default();
-                matched.change(gain, side, *price);
-                matched.change(loss, opposite(side), *price);
+    /// The house has no index.
+    pub(super) fn gains_by_index(&self, plan: &Plan) -> BTreeMap<Option<u32>, (Minor, Minor)> {
+        let mut differences: BTreeMap<_, [Positions; 2]> = BTreeMap::new();
+        for change in &plan.changes {
+            for (side, party) in change.old.sides() {
+                let [gain, loss] = differences.entry(party.map(|(account, _)| account)).or_default();
+                change.apply(gain, side);
+                change.apply(loss, opposite(side));
             }
         }
         let range = |[gain, loss]: &[Positions; 2]| (self.least_profit(gain), -self.least_profit(loss));
-        differences.iter().map(|(account, both)| (self.accounts[*account as usize].id, range(both))).collect()
+        differences.iter().map(|(account, both)| (*account, range(both))).collect()
     }
 
     /// A non-runner's matches are not `named`: its removal voids their orders.
-    fn change_match(&mut self, matched: Matched, price: Option<u32>, is_named: bool, out: &mut Changes) {
-        if is_named {
-            self.restatements_mut().void.insert(matched.id());
+    fn change_match(&mut self, change: &Change, is_named: bool, out: &mut Changes) {
+        let &Change { old, stake, price } = change;
+        if is_named && stake.is_positive() {
+            self.restatements_mut().sliced.insert(old.id(), stake);
+        } else if is_named {
+            self.restatements_mut().void.insert(old.id());
         }
-        if let Some(price) = price.filter(|_| !self.is_filed()) {
-            self.runners[usize::from(matched.runner)].fills.at_mut(matched.position as usize).price = price;
+        if price != old.price && !self.is_filed() {
+            self.runners[usize::from(old.runner)].fills.at_mut(old.position as usize).price = price;
         }
-        for (side, party) in matched.sides() {
+        for (side, party) in old.sides() {
             let Some((account, order)) = party else {
-                matched.change(&mut self.extension.house.get_or_insert_default().positions, side, price);
+                change.apply(&mut self.extension.house.get_or_insert_default().positions, side);
                 continue;
             };
-            matched.change(&mut self.account_mut(account).positions, side, price);
+            change.apply(&mut self.account_mut(account).positions, side);
             let Some(number) = self.order_number(order) else { continue };
-            self.order_mut(number).matched_value +=
-                matched.stake.times(price.unwrap_or(0)) - matched.stake.times(matched.price);
+            self.order_mut(number).matched_value += stake.times(price) - old.stake.times(old.price);
             if is_named {
-                *self.restatements_mut().void_stakes.entry(order).or_default() += matched.stake;
+                *self.restatements_mut().void_stakes.entry(order).or_default() += old.stake - stake;
             }
             out.touched.orders.push(number);
         }
@@ -232,8 +258,8 @@ impl Market {
         }
     }
 
-    fn note_amounts(&mut self, changes: &[(Matched, Option<u32>)]) {
-        let changed = changes.iter().flat_map(|(matched, _)| matched.customers());
+    fn note_amounts(&mut self, changes: &[Change]) {
+        let changed = changes.iter().flat_map(|change| change.old.customers());
         let mut orders: BTreeMap<_, _> = changed.map(|(_, order)| (order, Amounts::default())).collect();
         for matched in self.standing_matches() {
             let value = matched.stake.times(matched.price);
@@ -249,19 +275,8 @@ impl Market {
     }
 }
 
-impl Matched {
-    /// Takes one side of the match out of the positions, and puts it back at the new price, if it has one.
-    fn change(&self, positions: &mut Positions, side: Side, price: Option<u32>) {
-        let position = positions.get_mut(self.runner);
-        position.fill(opposite(side), self.stake, liability(self.stake, self.price));
-        if let Some(price) = price {
-            position.fill(side, self.stake, liability(self.stake, price));
-        }
-    }
-}
-
 /// A runner that has a share or a place in the result has run.
-fn leave_out(runner: RunnerId, result: &mut MarketResult) -> Result<(), Refusal> {
+pub(crate) fn leave_out(runner: RunnerId, result: &mut MarketResult) -> Result<(), Refusal> {
     let has_run = match result {
         MarketResult::Fractions(shares) => {
             shares.extract_if(.., |(id, _)| *id == runner).any(|(_, share)| share.numerator > 0)

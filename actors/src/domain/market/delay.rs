@@ -81,7 +81,8 @@ impl Market {
 
     /// The checks for a new instruction that the rules, the waiting instructions and the holds add.
     pub(crate) fn check_delay_rules(&self, instruction: &Instruction) -> Result<(), Refusal> {
-        if self.supplement.holds.contains_key(&instruction.account()) {
+        let is_cash_out = matches!(instruction, Instruction::CashOut(_));
+        if self.set_aside(instruction.account()).is_none_or(|held| held.is_positive() && is_cash_out) {
             return Err(Refusal::CorrectionUnpaid);
         }
         let is_fill_or_kill = || match instruction.action() {
@@ -96,7 +97,7 @@ impl Market {
         // The account could spoil a cash-out with an order that executes during its delay.
         let (delays, account) = (&self.supplement.delays, instruction.account());
         let has_waiting = || delays.queue.values().any(|delayed| delayed.instruction.account() == account);
-        if delays.floors.contains_key(&account) || (matches!(instruction, Instruction::CashOut(_)) && has_waiting()) {
+        if delays.floors.contains_key(&account) || (is_cash_out && has_waiting()) {
             return Err(Refusal::CashOutPending);
         }
         Ok(())
@@ -139,7 +140,7 @@ impl Market {
         };
         let margin = self.margin_of(account);
         self.check_caps(margin, after, event_exposure_others)?;
-        self.check_funds(margin, after.max(self.entrance(id)), funded)?;
+        self.check_funds(margin, self.margin_for(id, after), funded)?;
 
         let account = account.unwrap_or_else(|| self.accounts.enter(id));
         let moved = replaced.map(|old| self.order_ref(old).remaining());

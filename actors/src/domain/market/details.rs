@@ -69,7 +69,7 @@ impl Market {
             at: self.time_of(fill),
             price: fill.price,
             original_price: self.original_price(fill),
-            size: fill.stake,
+            size: self.supplement.restatements.stake_of((runner, position), fill.stake),
             taker: fill.taker() == number,
         });
         let facts = OrderFacts {

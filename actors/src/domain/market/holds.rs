@@ -1,14 +1,18 @@
 //! Holds the gains from [corrections](super::correct) until the wallets have paid all that was collected for them.
 //!
-//! Held money stays in the account's margin. Before the result, a party gets no margin back and places no order, since
-//! it could otherwise lose its gain, or the money that it owes, to an accomplice. A settlement keeps back the most that
-//! the party can have gained.
+//! Held money stays in the account's margin, and a settlement keeps it back. Once the wallets have said what they owe,
+//! only that much stays held, along the [trail](super::trail). Before the result, a hold adds to the margin that a new order
+//! needs. A debtor gets no margin back and places no order, since it could lose the money that it owes to an accomplice.
+//! Without a trail, that applies to every party.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Changes, Market};
+use super::{
+    Changes, Market,
+    trail::{Amounts, Node},
+};
 use crate::domain::types::{AccountId, MarketStatus, Minor};
 
 pub(super) type Holds = BTreeMap<AccountId, Party>;
@@ -26,6 +30,12 @@ impl Market {
         !self.supplement.holds.is_empty()
     }
 
+    /// What the account's margin must have beyond its exposure. `None` if none of it may leave, and no order may come.
+    pub(super) fn set_aside(&self, account: AccountId) -> Option<Minor> {
+        let Some(party) = self.supplement.holds.get(&account) else { return Some(Minor::ZERO) };
+        (self.supplement.trail.is_some() && !party.unpaid.is_positive()).then_some(party.gain)
+    }
+
     pub(super) fn hold_gain(&mut self, account: AccountId, gain: Minor) {
         Arc::make_mut(&mut self.supplement.holds).entry(account).or_default().gain += gain.or_zero();
     }
@@ -34,6 +44,9 @@ impl Market {
         out.awaits_payment = true;
         for (account, amount) in &out.collects {
             Arc::make_mut(&mut self.supplement.holds).entry(*account).or_default().unpaid += *amount;
+        }
+        if let Some(trail) = &mut self.supplement.trail {
+            Arc::make_mut(trail).unanswered.extend(out.collects.iter().map(|(account, _)| *account));
         }
     }
 
@@ -56,21 +69,49 @@ impl Market {
         if self.settling() || self.supplement.holds.values().any(|party| party.unpaid.is_positive()) {
             return Vec::new();
         }
+        self.supplement.trail = None;
         std::mem::take(&mut self.supplement.holds).keys().copied().collect()
     }
 
-    /// Notes collections as paid, and releases the gains after the last.
+    /// Lowers the holds to the debts, if those are known. Returns the parties.
+    fn narrow_holds(&mut self) -> Vec<AccountId> {
+        let trail = self.supplement.trail.as_ref().filter(|trail| trail.unanswered.is_empty() && !self.settling());
+        let Some(trail) = trail else { return Vec::new() };
+        let is_closed = self.status == MarketStatus::Closed;
+        let cash_of = |(id, party): (&AccountId, &Party)| {
+            let account = self.account(*id).expect("a party has entered the market");
+            let bound = if is_closed { Minor::ZERO } else { self.exposure_of(account) + party.unpaid };
+            (*id, (account.margin - bound).or_zero().min(party.gain))
+        };
+        let cash = Amounts::from_iter(self.supplement.holds.iter().map(cash_of));
+        let mut debts = Amounts::from_iter(self.supplement.holds.iter().map(|(id, party)| (*id, party.unpaid)));
+        let mut spare = cash.clone();
+        let reached = trail.lay(&mut debts, &mut spare);
+        // Before the result, any account on the trail may turn out to be the one that gains.
+        let uncovered = if is_closed { Minor::ZERO } else { debts.into_values().sum() };
+        Arc::make_mut(&mut self.supplement.holds).retain(|id, party| {
+            let more = if reached.contains(&Node::Account(*id)) { uncovered } else { Minor::ZERO };
+            party.gain = party.gain.min(cash[id] - spare[id] + more);
+            *party != Party::default()
+        });
+        cash.into_keys().collect()
+    }
+
+    /// Notes collections as paid, and releases the gains that no debt holds any more.
     pub(crate) fn release_holds(&mut self, paid: &[(AccountId, Minor)], out: &mut Changes) {
         self.begin(out);
         for (account, amount) in paid {
             Arc::make_mut(&mut self.supplement.holds).entry(*account).and_modify(|party| party.unpaid -= *amount);
+            self.supplement.trail.iter_mut().for_each(|trail| _ = Arc::make_mut(trail).unanswered.remove(account));
         }
-        for id in self.end_holds() {
+        for id in [self.end_holds(), self.narrow_holds()].concat() {
             let number = self.account_number(id).expect("a party has entered the market");
             if self.status == MarketStatus::Closed {
-                let held = std::mem::take(&mut self.account_mut(number).margin);
-                self.margins -= i128::from(held.0);
-                out.releases.extend(held.is_positive().then_some((id, held)));
+                let held = self.supplement.holds.get(&id).map_or(Minor::ZERO, |party| party.gain);
+                let freed = (self.margin(id) - held).or_zero();
+                self.account_mut(number).margin -= freed;
+                self.margins -= i128::from(freed.0);
+                out.releases.extend(freed.is_positive().then_some((id, freed)));
             } else {
                 out.touched.accounts.push(number);
             }

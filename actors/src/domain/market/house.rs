@@ -41,6 +41,8 @@ impl House {
 
 impl Market {
     pub(super) fn follow(&mut self, taker: OrderNo, route: Route, out: &mut Changes) {
+        // Only the rounding of a correction leaves the house a risk.
+        let before = if self.supplement.restatements.void.is_empty() { Minor::ZERO } else { self.house_exposure() };
         for step in route.steps {
             match step {
                 Step::Direct(tick) => self.match_directly(taker, tick, out),
@@ -54,10 +56,13 @@ impl Market {
             }
         }
         self.sort_trades(out);
-        if let Some(house) = &self.extension.house {
-            let exposure = self.margin_rule().margin(&house.positions, &Stakes::default());
-            assert!(exposure == Minor::ZERO, "I2: cross-matching could cost the house {exposure}");
-        }
+        let exposure = self.house_exposure();
+        assert!(exposure <= before, "I2: cross-matching could cost the house {exposure}");
+    }
+
+    fn house_exposure(&self) -> Minor {
+        let house = self.extension.house.as_ref();
+        house.map_or(Minor::ZERO, |house| self.margin_rule().margin(&house.positions, &Stakes::default()))
     }
 
     /// The only orders that a route passes over are the taker's own.

@@ -80,6 +80,14 @@ impl Market {
         Some(listing.closed_at?..=end.unwrap_or(u64::MAX))
     }
 
+    /// Whether the update changes the market's own name or that of a runner.
+    pub(crate) fn is_renamed_by(&self, update: &MarketUpdate) -> bool {
+        let runners = self.definition.runners.iter().map(|runner| (&runner.name, update.runner_names.get(&runner.id)));
+        runners
+            .chain([(&self.definition.name, update.name.as_ref())])
+            .any(|(old, new)| new.is_some_and(|new| new != old))
+    }
+
     /// Changes names and times. The caller moves the start deadline.
     pub(crate) fn update(&mut self, update: MarketUpdate, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);

@@ -20,7 +20,7 @@ pub(super) struct Matched {
     pub original_price: u32,
     pub price: u32,
     /// The backer's and the layer's account index and order. The house has none.
-    parties: [Option<(u32, OrderId)>; 2],
+    pub parties: [Option<(u32, OrderId)>; 2],
     /// The incoming order, which all legs of a cross-match share.
     pub taker: OrderId,
     pub kind: FillKind,
@@ -91,9 +91,13 @@ impl Market {
             true => Matched { price: self.reduced(matched.id(), matched.original_price, None), ..matched },
             false => matched,
         });
-        repriced.chain(self.matches_from((0, 0))).filter(|matched| {
-            self.runners[usize::from(matched.runner)].is_live() && !self.supplement.restatements.is_void(matched.id())
-        })
+        let restatements = &self.supplement.restatements;
+        repriced
+            .chain(self.matches_from((0, 0)))
+            .filter(|matched| {
+                self.runners[usize::from(matched.runner)].is_live() && !restatements.is_void(matched.id())
+            })
+            .map(|matched| Matched { stake: restatements.stake_of(matched.id(), matched.stake), ..matched })
     }
 
     fn matches_from(&self, first: (u16, u32)) -> impl Iterator<Item = Matched> {

@@ -194,13 +194,14 @@ impl Market {
         out.touched.accounts.dedup();
         let rule = self.margin_rule();
         for &number in &out.touched.accounts {
+            let set_aside = self.set_aside(self.accounts[number as usize].id);
             let account = self.accounts.at_mut(number as usize);
             let exposure =
                 rule.margin(&account.positions, &account.stakes).max(self.supplement.delays.floor(account.id));
             let excess = account.margin - exposure;
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);
-            if excess.is_positive() && !self.supplement.holds.contains_key(&account.id) {
+            if let Some(excess) = set_aside.map(|held| excess - held).filter(|excess| excess.is_positive()) {
                 account.margin -= excess;
                 self.margins -= i128::from(excess.0);
                 out.releases.push((account.id, excess));

@@ -91,11 +91,12 @@ impl Market {
         let fill = self.fills_on(runner)[position as usize];
         let (earlier, is_reduced) = (self.note(fill.maker()).last_fill, fill.price != self.original_price(&fill));
         let is_void = self.supplement.restatements.is_void((runner, position));
+        let stake = self.supplement.restatements.stake_of((runner, position), fill.stake);
         for order in fill.orders() {
             let note = self.extension.notes.at_mut(order.0 as usize);
             note.last_fill = position + 1;
             if !is_void {
-                note.rounded_off = note.rounded_off.saturating_add((fill.stake.times(fill.price) % 100) as u32);
+                note.rounded_off = note.rounded_off.saturating_add((stake.times(fill.price) % 100) as u32);
                 note.price_reduced |= is_reduced;
             }
         }

@@ -73,7 +73,7 @@ impl Market {
         let after = self.exposure_if_open(account, checked, order.side, order.size);
         self.check_volume(order.size)?;
         self.check_caps(margin, after, event_exposure_others)?;
-        self.check_funds(margin, after.max(self.entrance(order.account)), funded)?;
+        self.check_funds(margin, self.margin_for(order.account, after), funded)?;
 
         let account = account.unwrap_or_else(|| self.accounts.enter(order.account));
         let number = self.record_order(NewOrder::of(order, id, stamp, account), checked, funded, out);
@@ -101,7 +101,7 @@ impl Market {
         let margin = self.margin(request.account);
         let after = self.exposure_if_moved(self.order_ref(old), checked);
         self.check_caps(margin, after, event_exposure_others)?;
-        self.check_funds(margin, after, funded)?;
+        self.check_funds(margin, self.margin_for(request.account, after), funded)?;
 
         let new = NewOrder::replacing(self.order_ref(old), request, new_id, stamp);
         self.withdraw_rest(old, WithdrawReason::Cancelled, out);

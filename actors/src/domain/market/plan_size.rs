@@ -85,7 +85,7 @@ impl Market {
         }
         let checked = self.accepts_orders().and_then(|()| self.check_limit_order(order, Offers::Direct)).ok()?;
         let account = self.account_number(order.account);
-        let after = self.exposure_if_open(account, checked, order.side, order.size).max(self.entrance(order.account));
+        let after = self.margin_for(order.account, self.exposure_if_open(account, checked, order.side, order.size));
         Some(after - self.margin_of(account) - funded).filter(|short| short.is_positive())
     }
 }

@@ -25,6 +25,9 @@ pub(super) struct Restatements {
     /// The orders that were corrected after the result. What is filed of them may be older.
     pub orders: BTreeMap<OrderId, Amounts>,
     pub packed: Packed,
+    /// What stands of the matches of which a slice is void. A snapshot stores it after the supplement.
+    #[serde(skip)]
+    pub sliced: BTreeMap<(u16, u32), Minor>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +48,11 @@ pub(super) struct Amounts {
 impl Restatements {
     pub fn is_void(&self, id: (u16, u32)) -> bool {
         self.void.contains(&id)
+    }
+
+    /// What stands of a match that is not void, and was made over `stake`.
+    pub fn stake_of(&self, id: (u16, u32), stake: Minor) -> Minor {
+        self.sliced.get(&id).copied().unwrap_or(stake)
     }
 }
 
@@ -95,6 +103,7 @@ impl Market {
         self.restate(&mut detail.order);
         *rounded_off = amounts.rounded_off;
         detail.fills.retain(|fill| !restatements.is_void((runner, fill.position)));
+        detail.fills.iter_mut().for_each(|fill| fill.size = restatements.stake_of((runner, fill.position), fill.size));
         detail.earlier_fills.clear();
         if self.knows_removals() && self.runners[usize::from(runner)].is_live() {
             for fill in &mut detail.fills {

@@ -17,11 +17,13 @@ use super::{
     orders::{Account, Settled},
 };
 use crate::domain::{
+    format::RESULTS_REST,
     ordering::order_details::LapseReason,
     reads::cleared::ClearedAmounts,
     trading::{
         book::{Book, OrderNo},
         lines::{self, LineResult},
+        position::Positions,
         settlement::{Shares, commission, share_of_places},
     },
     types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId, WinFraction},
@@ -69,15 +71,7 @@ impl Market {
     /// If the market is already closed, is inactive and the result is not void, or the result does not fit the runners.
     pub fn begin_settlement(&mut self, result: MarketResult, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
-        let opened = matches!(self.status, MarketStatus::Open | MarketStatus::Suspended);
-        let void_unopened = self.status == MarketStatus::Inactive && result == MarketResult::Void;
-        if !opened && !void_unopened {
-            return Err(Refusal::WrongState);
-        }
-        if result != MarketResult::Void && self.awaits_starting_prices() {
-            return Err(Refusal::NotReconciled);
-        }
-        let (result, shares) = self.check_result(result)?;
+        let (result, shares) = self.check_first_result(result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
         self.drop_claims();
@@ -86,6 +80,78 @@ impl Market {
         self.settle_by(result, shares);
         self.report(out, true);
         Ok(())
+    }
+
+    fn check_first_result(&self, result: MarketResult) -> Result<(MarketResult, Option<Shares>), Refusal> {
+        let opened = matches!(self.status, MarketStatus::Open | MarketStatus::Suspended);
+        let void_unopened = self.status == MarketStatus::Inactive && result == MarketResult::Void;
+        if !opened && !void_unopened {
+            return Err(Refusal::WrongState);
+        }
+        if result != MarketResult::Void && self.awaits_starting_prices() {
+            return Err(Refusal::NotReconciled);
+        }
+        self.check_result(result)
+    }
+
+    /// The result in one spelling, if [`begin_settlement`](Self::begin_settlement) would take it.
+    pub(crate) fn first_result(&self, result: MarketResult) -> Result<MarketResult, Refusal> {
+        let (mut result, _) = self.check_first_result(result)?;
+        if let MarketResult::Fractions(fractions) = &mut result {
+            fractions.sort_by_key(|(runner, _)| self.runner_number(*runner));
+        }
+        Ok(result)
+    }
+
+    /// The result with a finishing order turned into fractions.
+    pub(crate) fn in_fractions(&self, result: &MarketResult) -> MarketResult {
+        match result {
+            MarketResult::FinishingOrder(order) => MarketResult::Fractions(self.fractions_of(order)),
+            result => result.clone(),
+        }
+    }
+
+    /// Lets the unmatched orders lapse while a result rests. Those of a market that awaits its starting prices lapse with
+    /// the payout, because they may be bound.
+    pub(crate) fn lapse_for_result(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        if !self.awaits_starting_prices() {
+            self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed(LapseReason::MarketClosed)));
+        }
+        self.finish(out, false);
+        Ok(())
+    }
+
+    /// The profit of any positions by the present result, if there is one.
+    pub(super) fn payoff(&self) -> Option<impl Fn(&Positions) -> Minor + use<>> {
+        let (result, line_results) = (self.result()?, self.line_results());
+        let shares = self.shares(result).ok().flatten();
+        Some(move |positions: &Positions| match &line_results {
+            Some(results) => lines::net(results, positions),
+            None => shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(positions)),
+        })
+    }
+
+    /// Before the first settlement pays the next `max_accounts`, releases the part of each winner's margin that no
+    /// decided bet has put at risk. The payout then shows what was staked.
+    pub(crate) fn release_unstaked(&mut self, max_accounts: usize, out: &mut Changes) {
+        self.begin(out);
+        let (Some(net), line_results) = (self.payoff(), self.line_results()) else { return };
+        for number in (self.accounts_paid()..self.accounts.len()).take(max_accounts) {
+            let Account { id, margin, ref positions, .. } = self.accounts[number];
+            if !net(positions).is_positive() || self.supplement.holds.contains_key(&id) {
+                continue;
+            }
+            let staked = match &line_results {
+                Some(results) => lines::staked(results, positions),
+                None => (-self.least_profit(positions)).or_zero(),
+            };
+            if margin > staked {
+                self.accounts.at_mut(number).margin = staked;
+                self.margins -= i128::from((margin - staked).0);
+                out.releases.push((id, margin - staked));
+            }
+        }
     }
 
     /// Corrects a settled market's result, including to or from void. Continue as after [`Market::begin_settlement`];
@@ -236,8 +302,8 @@ impl Market {
 
     fn check_result(&self, result: MarketResult) -> Result<(MarketResult, Option<Shares>), Refusal> {
         if self.definition.has_lines() && result != MarketResult::Void {
-            let fractions = self.definition.line_fractions(&result).ok_or(Refusal::InvalidResult)?;
-            return Ok((MarketResult::Fractions(fractions), None));
+            let fractions = self.definition.line_fractions(&result, self.supplement.format >= RESULTS_REST);
+            return Ok((MarketResult::Fractions(fractions.ok_or(Refusal::InvalidResult)?), None));
         }
         self.shares(&result).map(|shares| (result, shares))
     }

@@ -145,7 +145,7 @@ impl Market {
         own.map(|(_, order)| *order)
     }
 
-    pub(super) fn awaits_starting_prices(&self) -> bool {
+    pub(crate) fn awaits_starting_prices(&self) -> bool {
         self.reconciling() || self.extension.sp.as_ref().is_some_and(|sp| !sp.by_account.is_empty())
     }
 
@@ -208,7 +208,8 @@ impl Market {
         let (rule, order) = (self.margin_rule(), self.order_ref(number));
         let (&Order { account, runner, side, .. }, size) = (order, order.remaining());
         let switched = Checked { persistence, ..order.checked() };
-        if self.exposure_if_moved(order, switched) > self.margin_of(Some(account)) {
+        let needed = self.margin_for(self.accounts[account as usize].id, self.exposure_if_moved(order, switched));
+        if needed > self.margin_of(Some(account)) {
             return Err(Refusal::PersistenceNotAllowed);
         }
         for change in [order.resize(size, Minor::ZERO), switched.open(side, size)] {

@@ -4,9 +4,10 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use stakehold_raft::plain::{self, ReadError};
 
-use super::{Market, delay::Delays, holds::Holds, restatements::Restatements};
-use crate::domain::{containers::shared, ordering::delay::DelayRules, types::RunnerId};
+use super::{Market, delay::Delays, holds::Holds, restatements::Restatements, trail::Trail};
+use crate::domain::{containers::shared, format::EXACT_CORRECTIONS, ordering::delay::DelayRules, types::RunnerId};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Supplement {
@@ -29,6 +30,12 @@ pub(crate) struct Supplement {
     /// and before [`KNOWN_OUTCOMES`](crate::domain::format::KNOWN_OUTCOMES).
     #[serde(skip)]
     pub(super) guard: Option<Vec<u16>>,
+    /// The cell's format from that one on, and until then 0.
+    #[serde(skip)]
+    pub(super) format: u16,
+    /// `None` without holds, and for those that began in an older format.
+    #[serde(skip)]
+    pub(super) trail: Option<Arc<Trail>>,
 }
 
 impl Market {
@@ -43,21 +50,31 @@ impl Market {
         self.supplement.factors = self.runners.iter().filter_map(|runner| runner.removed).collect();
     }
 
-    pub(crate) fn saved_supplement(&self) -> &Supplement {
-        &self.supplement
+    pub(crate) fn write_supplement(&self, format: u16, bytes: Vec<u8>) -> Vec<u8> {
+        let (supplement, bytes) = (&self.supplement, plain::write(&self.supplement, bytes));
+        if format < EXACT_CORRECTIONS {
+            return bytes;
+        }
+        plain::write(&(&supplement.restatements.sliced, supplement.trail.as_deref()), bytes)
     }
 
     /// Call this before [`set_non_runners`](Self::set_non_runners), which derives the reserves.
-    pub(crate) fn restore_supplement(&mut self, supplement: Supplement) {
-        self.supplement = supplement;
+    pub(crate) fn read_supplement(&mut self, format: u16, bytes: &mut &[u8]) -> Result<(), ReadError> {
+        (self.supplement, *bytes) = postcard::take_from_bytes(bytes)?;
+        if format >= EXACT_CORRECTIONS {
+            let trail: Option<Trail>;
+            ((self.restatements_mut().sliced, trail), *bytes) = postcard::take_from_bytes(bytes)?;
+            self.supplement.trail = trail.map(Arc::new);
+        }
+        Ok(())
     }
 
-    pub(crate) fn guard(&self) -> Option<&Vec<u16>> {
-        self.supplement.guard.as_ref()
+    pub(crate) fn has_guard(&self, format: u16, guard: Option<&Vec<u16>>) -> bool {
+        (self.supplement.format, self.supplement.guard.as_ref()) == (format, guard)
     }
 
-    pub(crate) fn set_guard(&mut self, guard: Option<Vec<u16>>) {
-        self.supplement.guard = guard;
+    pub(crate) fn set_guard(&mut self, format: u16, guard: Option<Vec<u16>>) {
+        (self.supplement.format, self.supplement.guard) = (format, guard);
     }
 
     pub(super) fn is_ruled_out(&self, runner: u16) -> bool {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::rule::{Rule, RuleKind};
 use super::{
+    format,
     listing::{
         catalogue::{Catalogue, MarketFlags},
         events::Event,
@@ -55,6 +56,16 @@ pub enum MatchAction {
     Void {
         reference: Reference,
     },
+    /// Settles what the present score has decided, and voids the rest. This and the next need format 13.
+    Abandon {
+        reference: Reference,
+    },
+    /// Gives the teams other names, and the runners with them, until a market has a result.
+    Rename {
+        home: String,
+        away: String,
+        reference: Reference,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,6 +81,7 @@ pub struct Fixture {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuledMarket {
     pub rule: Rule,
+    /// From format 13 on, the rule gives the name.
     pub name: Option<String>,
     pub bet_delay_s: u16,
     pub min_stake: Minor,
@@ -103,7 +115,7 @@ pub(in crate::domain) struct Match {
 pub(in crate::domain) struct Scored {
     pub market: MarketId,
     pub rule: Rule,
-    /// The number of the settlement that a score made, or 0. A market with another was settled by hand.
+    /// The number of the latest settlement by a score's result, or 0. A market with another was settled by hand.
     pub settlement: u32,
 }
 
@@ -135,18 +147,34 @@ pub struct MatchMarket {
 
 impl MatchCall {
     pub fn reference(&self) -> Option<&Reference> {
-        use MatchAction::{Create, Open, Schedule, Score, Suspend, TurnInPlay, Void};
+        use MatchAction::{Abandon, Create, Open, Rename, Schedule, Score, Suspend, TurnInPlay, Void};
         match &self.action {
-            Schedule { reference, .. } | Score { reference, .. } | Void { reference } => Some(reference),
+            Schedule { reference, .. }
+            | Score { reference, .. }
+            | Void { reference }
+            | Abandon { reference }
+            | Rename { reference, .. } => Some(reference),
             Create(_) | Open | Suspend | TurnInPlay { .. } => None,
         }
     }
 
     pub(crate) fn reference_mut(&mut self) -> Option<&mut Reference> {
-        use MatchAction::{Create, Open, Schedule, Score, Suspend, TurnInPlay, Void};
+        use MatchAction::{Abandon, Create, Open, Rename, Schedule, Score, Suspend, TurnInPlay, Void};
         match &mut self.action {
-            Schedule { reference, .. } | Score { reference, .. } | Void { reference } => Some(reference),
+            Schedule { reference, .. }
+            | Score { reference, .. }
+            | Void { reference }
+            | Abandon { reference }
+            | Rename { reference, .. } => Some(reference),
             Create(_) | Open | Suspend | TurnInPlay { .. } => None,
+        }
+    }
+
+    /// The first format that has this call.
+    pub(crate) fn format(&self) -> u16 {
+        match self.action {
+            MatchAction::Abandon { .. } | MatchAction::Rename { .. } => format::RESULTS_REST,
+            _ => format::MATCHES,
         }
     }
 
@@ -154,7 +182,7 @@ impl MatchCall {
     pub(crate) fn may_pay(&self) -> bool {
         match &self.action {
             MatchAction::Score { report, .. } => report.half_time.or(report.full_time).is_some(),
-            action => matches!(action, MatchAction::Void { .. }),
+            action => matches!(action, MatchAction::Void { .. } | MatchAction::Abandon { .. }),
         }
     }
 
@@ -175,16 +203,21 @@ impl MatchCall {
                 let is_possible = Scoreboard::default().with(*report).is_ok();
                 require(is_possible, "half_time", "cannot exceed a later score, and `live` must equal `full_time`")
             }
-            MatchAction::Open | MatchAction::Suspend | MatchAction::Void { .. } => Ok(()),
+            MatchAction::Rename { home, away, .. } => validate_teams(home, away),
+            MatchAction::Open | MatchAction::Suspend | MatchAction::Void { .. } | MatchAction::Abandon { .. } => Ok(()),
         }
     }
 }
 
+fn validate_teams(home: &str, away: &str) -> Result<(), InvalidField> {
+    validation::line("home", home, TEAM_CHARS_MAX)?;
+    validation::line("away", away, TEAM_CHARS_MAX)?;
+    require(home != away, "away", "must differ from `home`")
+}
+
 impl Fixture {
     fn validate(&self) -> Result<(), InvalidField> {
-        validation::line("home", &self.home, TEAM_CHARS_MAX)?;
-        validation::line("away", &self.away, TEAM_CHARS_MAX)?;
-        require(self.home != self.away, "away", "must differ from `home`")?;
+        validate_teams(&self.home, &self.away)?;
         self.event.validate()?;
         entries("markets", self.markets.len(), FIXTURE_MARKETS_MAX)?;
         self.markets.iter().enumerate().try_for_each(|(at, market)| {
@@ -249,6 +282,16 @@ impl Scoreboard {
         let is_in_order = half_time.zip(live).is_none_or(|(half_time, live)| latest(half_time, live) == live);
         let is_taken = report.live.is_none() || report.live == live;
         if is_in_order && is_taken { Ok(Self { live, half_time, full_time }) } else { Err(Refusal::ScoreConflict) }
+    }
+
+    /// The report without its final scores.
+    pub(in crate::domain) fn goal(self) -> Self {
+        Self { live: self.live, ..Self::default() }
+    }
+
+    /// Whether the report's live score fits this board by itself.
+    pub(in crate::domain) fn takes_goal_of(self, report: Self) -> bool {
+        self.with(report.goal()).is_ok()
     }
 }
 

@@ -107,7 +107,7 @@ impl Rule {
     }
 
     /// Numbered from 1.
-    pub(super) fn runners(&self, home: &str, away: &str) -> Vec<RunnerDefinition> {
+    pub(in crate::domain) fn runners(&self, home: &str, away: &str) -> Vec<RunnerDefinition> {
         let sides = [home, away, "Draw"];
         let names: Vec<String> = match self.kind {
             RuleKind::MatchOdds | RuleKind::HalfTime => [home, away, "The Draw"].map(Into::into).into(),
@@ -129,12 +129,17 @@ impl Rule {
         on_lines.and_then(|(kind, pair)| kind.runners(pair, self.lines.iter().copied())).unwrap_or(runners)
     }
 
+    /// The score of the period that ends the market.
+    pub(in crate::domain) fn last_score(&self, board: Scoreboard) -> Option<Score> {
+        if self.kind == RuleKind::HalfTime { board.half_time } else { board.full_time }
+    }
+
     /// The result as the market stores it, once the scores that it needs are final.
     pub(in crate::domain) fn result(&self, board: Scoreboard, definition: &MarketDefinition) -> Option<MarketResult> {
-        let score = if self.kind == RuleKind::HalfTime { board.half_time? } else { board.full_time? };
+        let score = self.last_score(board)?;
         let winner = match self.kind {
             RuleKind::Handicap | RuleKind::GoalLine => {
-                return definition.line_fractions(&MarketResult::Score(score)).map(MarketResult::Fractions);
+                return definition.line_fractions(&MarketResult::Score(score), false).map(MarketResult::Fractions);
             }
             RuleKind::DrawNoBet if score.home == score.away => return Some(MarketResult::Void),
             RuleKind::MatchOdds | RuleKind::DrawNoBet | RuleKind::HalfTime => side(score),
@@ -150,6 +155,20 @@ impl Rule {
         Some(MarketResult::Fractions(
             definition.runners.iter().enumerate().map(|(at, runner)| (runner.id, fraction(at))).collect(),
         ))
+    }
+
+    /// The result if the match ends early: what no further goal could change stands, line by line, and the rest is void.
+    pub(in crate::domain) fn abandoned(&self, board: Scoreboard, definition: &MarketDefinition) -> MarketResult {
+        let live = board.live.unwrap_or_default();
+        let is_passed =
+            |runner: RunnerId| runner.handicap().quarters() < 4 * (i32::from(live.home) + i32::from(live.away));
+        match self.result(Scoreboard { full_time: Some(live), ..board }, definition) {
+            Some(MarketResult::Fractions(mut lines)) if self.kind == RuleKind::GoalLine => {
+                lines.retain(|(runner, _)| is_passed(*runner));
+                if lines.is_empty() { MarketResult::Void } else { MarketResult::Fractions(lines) }
+            }
+            result => result.filter(|_| self.is_decided(board)).unwrap_or(MarketResult::Void),
+        }
     }
 
     /// Whether no further goal could change the result, or its period is over.

@@ -47,6 +47,8 @@ pub enum Deadline {
     Delay(MarketId),
     /// The heartbeat of this service key expires, which suspends its events in play.
     Feed(StaffId),
+    /// A second of a pending result's rest has passed.
+    Rest(MarketId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

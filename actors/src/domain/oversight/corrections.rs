@@ -1,18 +1,22 @@
 //! Corrections of bets, tickets and reduction factors, and the debts that they create (`docs/operations/corrections.md`).
 //!
 //! A market that collects money for a correction holds what the other accounts gain by it. Each wallet's cell tells the
-//! market when its part is paid, which is at once unless it became a [`Debt`].
+//! market what it has paid, which is all unless some became a [`Debt`].
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
 use crate::domain::{
+    format,
     listing::validation::{self, InvalidField},
     sportsbook::{LEGS_MAX, PRICES, TicketId},
     trading::settlement::WHOLE_FACTOR,
-    types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId},
+    types::{AccountId, EventId, MarketId, Minor, OrderId, Reference, RunnerId},
 };
 
 pub(crate) const NOTE_CHARS_MAX: usize = 200;
@@ -21,6 +25,8 @@ pub const ORDERS_MAX: usize = 1_000;
 pub const MATCHES_MAX: usize = 20_000;
 /// The entries in a list of corrections or debts.
 pub const LISTED_MAX: usize = 200;
+/// The accounts, the tickets and the hedges that a preview lists.
+pub const PREVIEWED_MAX: usize = 1_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Correction {
@@ -63,9 +69,16 @@ pub enum Fix {
         account: AccountId,
         market: MarketId,
     },
+    /// As `VoidBets` with a span, in every market of the event that is not final. From format 13 on.
+    VoidSpan {
+        event: EventId,
+        account: Option<AccountId>,
+        span: (Stamp, Stamp),
+    },
 }
 
-/// The matches that meet all given conditions, each with the rest of its cross-match or auction.
+/// The matches that meet all given conditions, each with its slice of a cross-match. From format 13 on, a span without
+/// orders also has the legs of tickets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bets {
     /// Empty for any order.
@@ -83,15 +96,20 @@ impl Correction {
             validation::line("note", &self.note, NOTE_CHARS_MAX)?;
         }
         let leg = |leg: u8| validation::within("leg", usize::from(leg), 0..=LEGS_MAX - 1);
+        let times = |(from, to)| {
+            validation::time("to", Some(to)).and(validation::require(from <= to, "to", "must not be before `from`"))
+        };
         match self.fix {
             Fix::VoidBets { bets: Bets { ref orders, span, .. }, .. } => {
                 validation::entries("orders", orders.len(), ORDERS_MAX)?;
-                let Some((from, to)) = span else {
-                    return validation::require(!orders.is_empty(), "orders", "or `from` and `to` must be given");
-                };
-                validation::time("to", Some(to))?;
-                validation::require(from <= to, "to", "must not be before `from`")
+                validation::require(
+                    span.is_some() || !orders.is_empty(),
+                    "orders",
+                    "or `from` and `to` must be given",
+                )?;
+                span.into_iter().try_for_each(times)
             }
+            Fix::VoidSpan { span, .. } => times(span),
             Fix::Factor { factor, .. } | Fix::NonRunner { factor, .. } => {
                 validation::within("factor", factor, 0..=WHOLE_FACTOR - 1)
             }
@@ -109,8 +127,13 @@ impl Fix {
             Self::VoidBets { market, .. } | Self::Factor { market, .. } | Self::NonRunner { market, .. } => {
                 Some(market)
             }
-            Self::VoidTicket { .. } | Self::Reprice { .. } | Self::WriteOff { .. } => None,
+            Self::VoidTicket { .. } | Self::Reprice { .. } | Self::WriteOff { .. } | Self::VoidSpan { .. } => None,
         }
+    }
+
+    /// The first format that has it.
+    pub(crate) fn format(&self) -> u16 {
+        if matches!(self, Self::VoidSpan { .. }) { format::EXACT_CORRECTIONS } else { format::CORRECTIONS }
     }
 
     pub fn ticket(&self) -> Option<TicketId> {
@@ -125,6 +148,7 @@ impl Fix {
             }
             Self::VoidTicket { ticket, .. } | Self::Reprice { ticket, .. } => ticket.cell(),
             Self::WriteOff { account, .. } => Some(cells.cell_of(kind::ACCOUNT, account.0).0),
+            Self::VoidSpan { event, .. } => Some(cells.cell_of(kind::EVENT, event.0).0),
         };
         cell.filter(|cell| *cell < cells.count()).map(CellId)
     }
@@ -186,12 +210,61 @@ pub struct Impact {
     pub collected: Minor,
 }
 
+impl Impact {
+    /// Adds up each account's.
+    pub fn by_account(impacts: impl IntoIterator<Item = Self>) -> Vec<Self> {
+        let mut sums = BTreeMap::new();
+        for more @ Self { account, least, most, collected } in impacts {
+            let add = |sum: &mut Self| {
+                (sum.least, sum.most, sum.collected) = (sum.least + least, sum.most + most, sum.collected + collected)
+            };
+            sums.entry(account).and_modify(add).or_insert(more);
+        }
+        sums.into_values().collect()
+    }
+}
+
+/// What a correction would do beyond its [`Preview`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Aftermath {
+    /// The house's gain from the rounding of slices, in its worst and in its best result.
+    pub house: (Minor, Minor),
+    pub legs: Option<SpanLegs>,
+    pub hedges: Vec<Hedge>,
+}
+
+/// A debtor's order whose matches would stand. Those who took the other side gain what the debtor does not pay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hedge {
+    pub account: AccountId,
+    pub market: MarketId,
+    pub order: OrderId,
+    pub stake: Minor,
+    pub counterparties: BTreeSet<AccountId>,
+}
+
+/// The legs in these markets of the tickets that were placed in a span.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SpanLegs {
+    pub markets: BTreeSet<MarketId>,
+    pub account: Option<AccountId>,
+    pub span: (Stamp, Stamp),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VoidedTicket {
+    pub ticket: TicketId,
+    pub stake: Minor,
+    pub impact: Impact,
+}
+
 /// Money that a market has collected for a correction, and that the wallet has not paid in full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Debt {
     pub account: AccountId,
     pub market: MarketId,
     pub since: Stamp,
+    /// What the market still counts as unpaid.
     pub collected: Minor,
     pub left: Minor,
 }
@@ -200,8 +273,11 @@ pub struct Debt {
 pub enum CorrectionMessage {
     /// Market to wallets: these accounts get the correction's line in their statements.
     Notice { market: MarketId, correction: CorrectionId, accounts: Vec<AccountId> },
-    /// Wallets to market: these collections are paid or written off.
+    /// Wallets to market: so much of these collections is paid or written off. From format 13 on, every collection gets
+    /// such a line at once, even for nothing.
     Paid { market: MarketId, lines: Vec<(AccountId, Minor)> },
+    /// Markets to the cells that have had legs there. It raises its receiver to format 13.
+    VoidLegs { correction: CorrectionId, legs: SpanLegs },
 }
 
 /// A cell's corrections, and the debts of its wallets.
@@ -222,15 +298,27 @@ impl Corrections {
         id
     }
 
-    /// Counts a repayment towards the account's debts here before any other. Returns those that are now paid.
-    pub(crate) fn repay(&mut self, account: AccountId, mut amount: Minor) -> Vec<Debt> {
-        let own = (account, MarketId(0))..=(account, MarketId(u64::MAX));
-        let paid = self.debts.extract_if(own, |_, debt| {
+    /// Counts a repayment towards the account's debts here before any other. Returns what their markets are to be told
+    /// of: the debts that are now paid, and `with_parts` also what is paid of the others.
+    pub(crate) fn repay(&mut self, account: AccountId, mut amount: Minor, with_parts: bool) -> Vec<Debt> {
+        let (own, mut paid) = ((account, MarketId(0))..=(account, MarketId(u64::MAX)), Vec::new());
+        let ended = self.debts.extract_if(own, |_, debt| {
             let part = amount.min(debt.left);
             amount -= part;
             debt.left -= part;
+            if debt.left == Minor::ZERO || with_parts && part.is_positive() {
+                paid.push(debt.take_paid());
+            }
             debt.left == Minor::ZERO
         });
-        paid.map(|(_, debt)| debt).collect()
+        ended.for_each(drop);
+        paid
+    }
+}
+
+impl Debt {
+    /// Splits off the part that is paid.
+    pub(in crate::domain) fn take_paid(&mut self) -> Self {
+        Self { collected: std::mem::replace(&mut self.collected, self.left) - self.left, left: Minor::ZERO, ..*self }
     }
 }

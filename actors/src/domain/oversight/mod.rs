@@ -14,3 +14,4 @@ pub mod login;
 pub mod notices;
 pub mod person;
 pub mod protection;
+pub mod results;

@@ -37,8 +37,8 @@ pub enum Withheld {
 impl fmt::Display for Withheld {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::FeedEnded => "Nothing is quoted: the feed has no prices that are valid now and in this epoch.",
-            Self::CeilingsEnded => "Nothing is quoted: the ceilings ended with the market's epoch. Set the offer again.",
+            Self::FeedEnded => "Nothing is quoted: the feed has no prices that are valid now and in this epoch, or newer prices in the match have ended them.",
+            Self::CeilingsEnded => "Nothing is quoted: the ceilings ended with the market's epoch, or by newer prices in the match. Set the offer again.",
             Self::NeedsFeed => "Nothing is quoted: in play, a market with a firm delay takes only fed prices.",
             Self::SureProfit => "Nothing is quoted: the prices or ceilings make a book below 100 %, so backing several runners is a sure profit.",
             Self::PlaceMarket => "Each-way is not quoted: the place market is not open, or lacks a runner.",

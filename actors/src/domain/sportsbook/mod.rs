@@ -7,6 +7,7 @@
 //! - `returns`: stakes, returns and Rule 4.
 //! - `offer`: what the operator sets for the house and for a market.
 //! - `board`: what an offer quotes, by `sure_profit` and `each_way`.
+//! - `match_prices`: what the prices of a match's markets pay by each score.
 //! - `protocol`: commands and messages.
 //! - `tickets`, `booking`, `filed`: the state of an account's cell. `listing`: that of a market's cell.
 
@@ -16,6 +17,7 @@ mod each_way;
 mod filed;
 mod line_prices;
 pub(super) mod listing;
+pub(super) mod match_prices;
 mod offer;
 mod protocol;
 mod returns;
@@ -26,19 +28,20 @@ pub(super) mod tickets;
 
 pub use self::{
     board::Withheld,
+    each_way::standard_terms,
     filed::{TicketSearch, TicketSheet},
+    match_prices::{PriceSheet, PriceTest},
     offer::{
         Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView, RELATED_MAX,
         RunnerRisk,
     },
-    protocol::{BookCommand, BookMessage, Exposure, Outcome, PricedLeg, PricedTicket, Reservation},
+    protocol::{
+        BookCommand, BookMessage, Exposure, LegQuestion, LegRisk, LegTerms, Outcome, PricedLeg, PricedTicket, Race,
+        Reservation,
+    },
     returns::{deduction, line_count},
     ticket::{
         LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketId, TicketRequest,
         TicketStatus,
     },
-};
-pub use self::{
-    each_way::standard_terms,
-    protocol::{LegQuestion, LegRisk, LegTerms, Race},
 };

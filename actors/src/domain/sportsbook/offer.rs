@@ -14,6 +14,8 @@ use crate::domain::{
 
 /// Related keys of one market.
 pub const RELATED_MAX: usize = 8;
+/// Markets that one call prices.
+const MATCH_ODDS_MAX: usize = 64;
 
 /// The limits that every cell applies to its accounts' tickets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,6 +111,18 @@ pub struct EachWay {
 }
 
 impl Offer {
+    pub(in crate::domain) fn raises_a_limit_of(&self, old: &Self) -> bool {
+        self.singles_limit > old.singles_limit || self.multiples_limit > old.multiples_limit
+    }
+
+    /// Whether it differs from `old` by lower limits at most. Ceilings that are set again are new prices.
+    pub(in crate::domain) fn only_lowers(&self, old: &Self) -> bool {
+        let Self { singles_limit, multiples_limit, .. } = *self;
+        self.source == OddsSource::Feed
+            && !self.raises_a_limit_of(old)
+            && *self == Self { singles_limit, multiples_limit, ..old.clone() }
+    }
+
     /// # Errors
     /// The first field that breaks a limit.
     pub fn validate(&self) -> Result<(), InvalidField> {
@@ -142,6 +156,24 @@ impl FeedOdds {
         within("sequence", self.sequence, 1..=validation::ID_MAX)?;
         validation::time("valid_until", Some(self.valid_until))?;
         prices("prices", &self.prices)
+    }
+
+    /// # Errors
+    /// The first field of a call on a whole match that breaks a limit.
+    pub fn validate_all(odds: &[(MarketId, Self)]) -> Result<(), InvalidField> {
+        require(
+            (1..=MATCH_ODDS_MAX).contains(&odds.len()),
+            "markets",
+            format_args!("must have 1 to {MATCH_ODDS_MAX} entries"),
+        )?;
+        odds.iter().enumerate().try_for_each(|(at, (market, own))| {
+            let checked = own.validate().and(require(
+                odds[..at].iter().all(|(other, _)| other != market),
+                "market",
+                "is named twice",
+            ));
+            checked.map_err(|invalid| InvalidField { field: format!("markets[{at}].{}", invalid.field), ..invalid })
+        })
     }
 }
 

@@ -6,7 +6,7 @@ use stakehold_raft::machine::Stamp;
 use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, RunnerRisk, TicketId, TicketRequest};
 use crate::domain::{
     ordering::batch::BatchRefusal,
-    types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
+    types::{EventId, MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +31,20 @@ pub enum BookCommand {
     ///
     /// [From format 12 on](crate::domain::format::BOOK_SAFEGUARDS), no new ticket is held: its cell serves the delay.
     Confirm(PricedTicket),
+    /// For the event's cell, from format 13 on: `SetOdds` for several of its markets, all or none.
+    SetMatchOdds {
+        event: EventId,
+        odds: Vec<(MarketId, FeedOdds)>,
+    },
+}
+
+impl BookCommand {
+    /// The feed's odds that it carries.
+    pub(crate) fn odds(&self) -> impl Iterator<Item = (MarketId, &FeedOdds)> {
+        let one = if let Self::SetOdds { market, odds } = self { Some((*market, odds)) } else { None };
+        let several = if let Self::SetMatchOdds { odds, .. } = self { &odds[..] } else { &[] };
+        one.into_iter().chain(several.iter().map(|(market, odds)| (*market, odds)))
+    }
 }
 
 /// A request with the prices that the gateway has read.

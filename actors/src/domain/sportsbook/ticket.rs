@@ -5,7 +5,7 @@ use std::{fmt, ops::RangeInclusive};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::EachWay;
+use super::{EachWay, line_count};
 use crate::domain::{
     containers::buckets::Keyed,
     listing::validation::{InvalidField, require, within},
@@ -178,6 +178,12 @@ impl Ticket {
     /// The most that the house can lose.
     pub fn risk(&self) -> Minor {
         self.max_return - self.stake
+    }
+
+    /// The stake of the lines whose legs are all void.
+    pub(in crate::domain) fn void_stake(&self) -> Minor {
+        let void = self.legs.iter().filter(|leg| leg.win == Some(LegResult::Void)).count();
+        Minor(self.unit.0 * line_count(void, &self.sizes, self.each_way) as i64)
     }
 
     /// The ledger account that holds the stake until the ticket is decided.

@@ -69,6 +69,10 @@ pub(in crate::domain) struct Watch {
 }
 
 impl Watch {
+    pub fn tickets(&self) -> impl Iterator<Item = TicketId> {
+        self.tickets.iter().copied()
+    }
+
     pub fn unvisited(&self) -> impl Iterator<Item = TicketId> {
         self.tickets.range(above(self.visited)).copied()
     }

@@ -3,7 +3,7 @@
 //! Requests, records and results have fixed encodings that name only a runner. So a runner's id includes its
 //! [handicap](RunnerId::handicap), and a result is a list of [fractions](LineResult::fraction).
 
-use std::{fmt, str::FromStr};
+use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
@@ -304,15 +304,23 @@ impl MarketDefinition {
         })
     }
 
-    /// As a line market stores the result. `None` unless a score gives it.
-    pub(crate) fn line_fractions(&self, result: &MarketResult) -> Option<Vec<(RunnerId, WinFraction)>> {
+    /// As a line market stores the result. `None` unless a score gives it, apart from whole lines that `may_be_void`.
+    pub(crate) fn line_fractions(
+        &self,
+        result: &MarketResult,
+        may_be_void: bool,
+    ) -> Option<Vec<(RunnerId, WinFraction)>> {
         let listed = |score| self.line_results(score).filter_map(|(runner, result)| Some((runner, result.fraction()?)));
         match result {
             MarketResult::Score(score) => Some(listed(*score).collect()),
             MarketResult::Fractions(given) if given.len() <= self.runners.len() => {
                 let mut given = given.clone();
                 given.sort_by_cached_key(|(id, _)| self.runners.iter().position(|runner| runner.id == *id));
-                distinct_scores().any(|score| listed(score).eq(given.iter().copied())).then_some(given)
+                let is_named = |runner: &RunnerDefinition| given.iter().any(|(id, _)| *id == runner.id);
+                let void = self.runners.chunks(2).filter(|line| may_be_void && !line.iter().any(is_named));
+                let void = BTreeSet::from_iter(void.flatten().map(|runner| runner.id));
+                let fits = |score| listed(score).filter(|(id, _)| !void.contains(id)).eq(given.iter().copied());
+                distinct_scores().any(fits).then_some(given)
             }
             MarketResult::Fractions(_) | MarketResult::FinishingOrder(_) | MarketResult::Void => None,
         }
@@ -333,8 +341,17 @@ fn by_line(positions: &Positions) -> impl Iterator<Item = (usize, [Position; 2])
 
 /// The sum of each line's largest loss. A push or a half result loses less than a full one.
 pub(crate) fn exposure(positions: &Positions) -> Minor {
+    by_line(positions).map(|(_, line)| largest_loss(line)).sum()
+}
+
+/// The exposure on the lines that have not pushed.
+pub(crate) fn staked(results: &[LineResult], positions: &Positions) -> Minor {
+    by_line(positions).filter(|(at, _)| results[2 * at] != LineResult::Push).map(|(_, line)| largest_loss(line)).sum()
+}
+
+fn largest_loss([first, second]: [Position; 2]) -> Minor {
     let if_wins = |winner: Position, loser: Position| winner.win - winner.open_lays + loser.lose - loser.open_backs;
-    by_line(positions).map(|(_, [first, second])| (-if_wins(first, second).min(if_wins(second, first))).or_zero()).sum()
+    (-if_wins(first, second).min(if_wins(second, first))).or_zero()
 }
 
 /// The sum of each line's least profit. Unlike an exposure it can be a gain, which a push takes away.

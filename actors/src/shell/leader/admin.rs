@@ -7,12 +7,12 @@ use super::{
     Leaders,
     cell::CellLeader,
     direct::{self, Direct, Repeat},
-    formats, verdicts,
+    formats, sportsbook, verdicts,
 };
 use crate::{
     domain::{
         command::{Command, Verdict},
-        format::{ADMIN, CORRECTIONS},
+        format::ADMIN,
         oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
@@ -78,7 +78,9 @@ impl Direct for AdminRequest {
         Ok(self.cell(cells).ok_or(match self {
             Self::Decide(_) => Refusal::UnknownApproval,
             Self::OpenCase { .. } | Self::Correct { .. } => Refusal::UnknownMarket,
-            Self::Change { command, .. } if matches!(**command, AdminCommand::DismissNews { .. }) => {
+            Self::Change { command, .. }
+                if matches!(**command, AdminCommand::DismissNews { .. } | AdminCommand::ConfirmResult { .. }) =>
+            {
                 Refusal::UnknownMarket
             }
             Self::Change { .. } | Self::Read(..) => Refusal::UnknownCase,
@@ -92,6 +94,7 @@ impl Direct for AdminRequest {
             Self::Change { command, .. } => match **command {
                 AdminCommand::Note(_)
                 | AdminCommand::Claim(_)
+                | AdminCommand::ConfirmResult { .. }
                 | AdminCommand::RevokeServiceKey { .. }
                 | AdminCommand::FeedHeartbeat { .. } => Repeat::Idempotent,
                 _ => Repeat::Never,
@@ -111,8 +114,8 @@ impl Direct for AdminRequest {
         formats::require(&leader.replica, ADMIN, "This call").await?;
         let command = match self {
             Self::Read(_, query) => {
-                if matches!(query, AdminQuery::Preview(_)) {
-                    formats::require(&leader.replica, CORRECTIONS, "A correction").await?;
+                if let AdminQuery::Preview(correction) = query {
+                    formats::require(&leader.replica, correction.fix.format(), "A correction").await?;
                 }
                 leader.replica.read_barrier().await?;
                 return Ok(leader.replica.read(|cell| cell.query_admin(query)));
@@ -122,13 +125,13 @@ impl Direct for AdminRequest {
                 attribute(leaders, leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Correct { actor, reason, correction } => {
-                formats::require(&leader.replica, CORRECTIONS, "A correction").await?;
+                formats::require(&leader.replica, correction.fix.format(), "A correction").await?;
                 attribute(leaders, leader, *actor, reason, Command::Correct(correction.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),
             Self::OpenCase { actor, finding } => Command::OpenCase { actor: *actor, finding: finding.clone() },
         };
-        match leader.wallet_command(COMMON_ACTOR, command).await? {
+        match sportsbook::propose_tested(leaders, leader, command).await? {
             Verdict::Decided(approval) => Ok(AdminOutcome::Decided(approval)),
             Verdict::Heartbeat { expired_at } => Ok(AdminOutcome::FeedHeartbeat(expired_at)),
             Verdict::Case(case) => Ok(AdminOutcome::Cases(vec![*case])),

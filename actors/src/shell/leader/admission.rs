@@ -67,11 +67,14 @@ impl Priority {
                 ) => Self::Other,
                 (Asker::Node | Asker::Token | Asker::Session(_), _) => Self::Login,
             },
-            Command::By(attributed) => Self::of(&attributed.command),
+            Command::By(_) | Command::Resting { .. } | Command::Tested { .. } => Self::of(command.bare()),
             Command::Sportsbook(command) => match **command {
                 BookCommand::Place(_) | BookCommand::Hold(_) => Self::NewOrder,
                 BookCommand::Confirm(_) => Self::Other,
-                BookCommand::SetTerms(_) | BookCommand::SetOffer { .. } | BookCommand::SetOdds { .. } => Self::Operator,
+                BookCommand::SetTerms(_)
+                | BookCommand::SetOffer { .. }
+                | BookCommand::SetOdds { .. }
+                | BookCommand::SetMatchOdds { .. } => Self::Operator,
             },
             Command::Withdraw { .. }
             | Command::Payment(_)

@@ -21,7 +21,7 @@ use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
-        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS, MATCHES},
+        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS, RESULTS_REST},
         listing::options::MarketOptions,
         matches::MatchAction,
         ordering::{batch::Batch, delay::DelayRules},
@@ -167,6 +167,16 @@ enum Target {
     Match(EventId),
 }
 
+/// Whether the results of a request rest. The operator's token is also what a feed may use, so its scores do.
+fn rests(request: &Request, principal: Principal) -> bool {
+    let is_staff = matches!(principal, Principal::Staff { .. });
+    match request {
+        Request::Settle { .. } | Request::Resettle { .. } => is_staff,
+        Request::Match(call) => call.may_pay() && (is_staff || !matches!(call.action, MatchAction::Void { .. })),
+        _ => false,
+    }
+}
+
 async fn serve_command(
     leaders: &Leaders,
     leader: &CellLeader,
@@ -185,6 +195,7 @@ async fn serve_command(
             MarketResult::Fractions(_) | MarketResult::Void => {}
         }
     }
+    let rests = rests(&request, principal);
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
@@ -215,8 +226,8 @@ async fn serve_command(
             formats::require(&leader.replica, CATALOGUE, "Updating a market").await?;
             (Market(market), Command::UpdateMarket { market, update, reference })
         }
-        R::Match(call) => {
-            formats::require(&leader.replica, MATCHES, "A call on a whole event").await?;
+        R::Match(call) | R::ConfirmedMatch(call) => {
+            formats::require(&leader.replica, call.format(), "A call on a whole event").await?;
             // Only a creation needs the settings, and a suspension must not wait for them.
             let is_firm = matches!(call.action, MatchAction::Create(_)) && leader.settings.rules()?.default_firm_delay;
             (Match(call.event), Command::Match { call, is_firm })
@@ -292,6 +303,11 @@ async fn serve_command(
         None => command,
     };
     let replica = &leader.replica;
+    // The last known setting will do, because a result must stop the betting even while cell 0 is down.
+    let command = match rests && formats::current(replica, RESULTS_REST).await? >= RESULTS_REST {
+        true => Command::Resting { rest_s: leader.settings.applied().rules.result_rest_s, command: Box::new(command) },
+        false => command,
+    };
     let _span = Span::start("commit", replica.id);
     match target {
         Event(event) => verdicts::with_event(leader.market_command(NEW_MARKET, command).await?, replica, event),

@@ -13,17 +13,20 @@ use super::{
 };
 use crate::{
     api::{
-        Principal, Response,
+        ApiError, Principal, Response,
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
         command::{Command, Verdict},
-        format::SPORTSBOOK,
+        containers::paging::Paged,
+        format::{BOUNDED_ACTS, CONSISTENT_PRICES, SPORTSBOOK},
+        oversight::admin::Role,
         sportsbook::{BookCommand, TicketStatus},
         types::Refusal,
     },
     shell::{
         failure::{BUSY, Failure},
+        prices,
         router::{
             POLL_PAUSE,
             rpc::{PeerRequest, PeerResponse, TicketCommand, TicketStep},
@@ -87,13 +90,18 @@ pub async fn serve(
     principal: Principal,
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
-    let (market, command, view) = match request {
-        BookRequest::SetTerms(terms) => (None, BookCommand::SetTerms(terms), BookRequest::House),
+    let sends_prices = matches!(request, BookRequest::SetOdds { .. } | BookRequest::SetMatchOdds { .. });
+    let (command, view) = match request {
+        BookRequest::SetTerms(terms) => (BookCommand::SetTerms(terms), Some(BookRequest::House)),
         BookRequest::SetOffer { market, offer } => {
-            (Some(market), BookCommand::SetOffer { market, offer }, BookRequest::Offer { market })
+            (BookCommand::SetOffer { market, offer }, Some(BookRequest::Offer { market }))
         }
         BookRequest::SetOdds { market, odds } => {
-            (Some(market), BookCommand::SetOdds { market, odds }, BookRequest::Odds { market })
+            (BookCommand::SetOdds { market, odds }, Some(BookRequest::Odds { market }))
+        }
+        BookRequest::SetMatchOdds { event, odds } => {
+            formats::require(&leader.replica, CONSISTENT_PRICES, "Pricing a whole match").await?;
+            (BookCommand::SetMatchOdds { event, odds }, None)
         }
         BookRequest::Place(_)
         | BookRequest::Ticket { .. }
@@ -105,15 +113,50 @@ pub async fn serve(
         | BookRequest::House => return Err(Failure::unsupported_request()),
     };
     formats::require(&leader.replica, SPORTSBOOK, "The sportsbook").await?;
+    // A key's prices do not count towards its threshold, so a feed of scores must not be able to send any.
+    if let Principal::Staff { staff, roles } = principal
+        && sends_prices
+        && staff.maker().is_some()
+        && !roles.has(Role::Odds)
+        && formats::current(&leader.replica, BOUNDED_ACTS).await? >= BOUNDED_ACTS
+    {
+        return Err(ApiError::Forbidden.into());
+    }
+    let priced = Vec::from_iter(command.odds().map(|(market, _)| market));
     let mut command = Command::Sportsbook(Box::new(command));
     if let Some(reason) = reason {
         command = admin::attribute(leaders, leader, principal.actor(), reason, command).await?;
     }
-    if let Some(market) = market {
-        verdicts::plain(leader.market_command(market, command).await?)?;
-    } else {
-        verdicts::plain(leader.wallet_command(admin::COMMON_ACTOR, command).await?)?;
+    verdicts::plain(propose_tested(leaders, leader, command).await?)?;
+    if view == Some(BookRequest::House) {
         join_all(leaders.router.cells.all().map(|cell| leader.replica.flush_outbox(cell, BROADCAST_WAIT))).await;
     }
+    let Some(view) = view else {
+        let now = leaders.router.now_ms();
+        let items = leader.replica.read(|cell| priced.iter().filter_map(|market| cell.odds(now, *market)).collect());
+        return Ok(BookResponse::AllOdds(Paged { items, next: None }).into());
+    };
     Ok(leader.replica.book_view(&view)?.into())
+}
+
+/// Proposes an operator's command, with a test of the prices that it gives a match, if any. The call's deadline ends the
+/// retries.
+pub async fn propose_tested(leaders: &Leaders, leader: &CellLeader, command: Command) -> Result<Verdict, Failure> {
+    let market = match command.bare() {
+        Command::Sportsbook(command) if let BookCommand::SetOffer { market, .. } = **command => Some(market),
+        Command::Sportsbook(command) => command.odds().next().map(|(market, _)| market),
+        _ => None,
+    };
+    let propose = async |command| match market {
+        Some(market) => leader.market_command(market, command).await,
+        None => leader.wallet_command(admin::COMMON_ACTOR, command).await,
+    };
+    while let Some(sheet) = leader.replica.read(|cell| cell.price_sheet(leaders.router.now_ms(), &command)) {
+        let test = Box::new(prices::test(&sheet).await);
+        match propose(Command::Tested { test, command: Box::new(command.clone()) }).await? {
+            Verdict::Busy => {}
+            verdict => return Ok(verdict),
+        }
+    }
+    propose(command).await
 }

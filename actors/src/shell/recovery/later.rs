@@ -66,6 +66,9 @@ pub enum Act {
         event: EventId,
     },
     BetCorrection(Box<Correction>),
+    Abandonment {
+        event: EventId,
+    },
 }
 
 /// Collects each act once, without refusals and retries.
@@ -80,7 +83,7 @@ pub struct LaterActs {
 impl LaterActs {
     pub fn observe(&mut self, Executed { cell, stamp, command, verdict }: Executed<ExchangeMachine>) {
         let MetaOr::Cell(command) = command else { return };
-        let command = if let Command::By(attributed) = command { attributed.command } else { command };
+        let command = command.bare().clone();
         let is_confirmed = verdict.is_some();
         match (command, verdict) {
             (_, Some(MetaOr::Cell(Verdict::Refused(_) | Verdict::Forbidden))) => {}
@@ -112,6 +115,7 @@ impl LaterActs {
             Command::Match { call, .. } if call.may_pay() => match (call.event, call.action) {
                 (event, MatchAction::Score { report, reference }) => (None, reference, Act::Score { event, report }),
                 (event, MatchAction::Void { reference }) => (None, reference, Act::EventVoid { event }),
+                (event, MatchAction::Abandon { reference }) => (None, reference, Act::Abandonment { event }),
                 _ => return,
             },
             _ => return,
@@ -136,6 +140,7 @@ impl LaterActs {
             | Act::NonRunner { .. }
             | Act::Score { .. }
             | Act::BetCorrection(_)
+            | Act::Abandonment { .. }
             | Act::EventVoid { .. } => cell.has_operator_call(reference),
         };
         let is_missing = |cell, act: &LaterAct| cut.get(cell).is_none_or(|cell| !is_known(cell.machine().cell(), act));

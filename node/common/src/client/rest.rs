@@ -285,7 +285,8 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
         R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
         R::GetMatch { event } => get(format!("/v1/matches/{event}"), matches::view),
-        R::Match(call) => matches::outgoing(*call),
+        R::Match(call) => matches::outgoing(*call, false),
+        R::ConfirmedMatch(call) => matches::outgoing(*call, true),
         R::GetDelayRules { market } => get(format!("/v1/markets/{market}/delay-rules"), decode::delay_rules),
         R::SetDelayRules { market, rules } => send(
             Method::PUT,

@@ -20,11 +20,12 @@ use super::{
     site::{self, Registration},
 };
 
-const NAMES: [&str; 15] = [
+const NAMES: [&str; 16] = [
     CURRENCY,
     DECIMALS,
     "default_non_runners",
     "default_firm_delay",
+    "result_rest_s",
     "final_after_days",
     "journal_keep_days",
     "passkey_origin",

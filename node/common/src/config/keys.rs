@@ -250,6 +250,13 @@ pub const KEYS: &[Key] = &[
          in-play bet during its delay, and so keep only the bets that have turned out well",
     ),
     key(
+        "result_rest_s",
+        Kind::Integer { min: 0, max: 86_400 },
+        "120",
+        "Seconds for which a final score, and a result from staff or a service key, rest before they pay. With 0, \
+         the winners of a wrong result can pass the money on before it is corrected",
+    ),
+    key(
         "final_after_days",
         Kind::Integer { min: 0, max: 36_500 },
         "30",

@@ -50,7 +50,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         }
         Request::PutEvent { event, .. } => time("open_date", event.open_date),
         Request::UpdateMarket { update, .. } => market_update(update),
-        Request::Match(call) => match &call.action {
+        Request::Match(call) | Request::ConfirmedMatch(call) => match &call.action {
             MatchAction::Create(fixture) => time("start", fixture.event.open_date),
             MatchAction::Schedule { start, .. } => time("start", *start),
             _ => Ok(()),
@@ -139,7 +139,7 @@ fn new_account(account: AccountId, text: &str) -> Result<(), String> {
 }
 
 /// A market whose start is in the wrong unit would never suspend itself.
-fn time(field: &str, at: Option<u64>) -> Result<(), String> {
+pub(super) fn time(field: &str, at: Option<u64>) -> Result<(), String> {
     let Some(ms) = at.filter(|ms| !PLAUSIBLE_MS.contains(ms)) else { return Ok(()) };
     let (when, unit) =
         if ms < PLAUSIBLE_MS.start { ("before 2001-09-09", "seconds") } else { ("after 9999", "a smaller unit") };

@@ -24,7 +24,7 @@ pub fn message(request: &Request, refusal: Refusal, market: &MarketView) -> Opti
     let message = match (refusal, request) {
         (Refusal::InvalidResult, Request::Settle { result, .. } | Request::Resettle { result, .. }) => {
             if market.definition.has_lines() {
-                return Some("A handicap or goal-line market is settled with a score, such as 2-1.".into());
+                return Some("A handicap or goal-line market is settled with a score, such as 2-1, or with whole lines as a score gives them.".into());
             }
             if matches!(result, MarketResult::Score(_)) {
                 return Some("Only a handicap or goal-line market takes a score; name this market's winners.".into());

@@ -91,6 +91,8 @@ impl Problem {
             | Refusal::NoStartTime
             | Refusal::MatchBegun
             | Refusal::RelatedMarketChanged
+            | Refusal::ResultPending
+            | Refusal::NamedByRule
             | Refusal::ScoreConflict
             | Refusal::NotAMatch
             | Refusal::OtherTeams

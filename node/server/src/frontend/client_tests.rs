@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::StreamExt as _;
 use stakehold_actors::{
     api::{
         ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder,
@@ -42,7 +43,6 @@ use crate::{
         service::limits::Limits,
     },
 };
-use futures::StreamExt as _;
 
 fn target(bridged: &Bridged, token: &str) -> Target {
     Target {
@@ -239,6 +239,12 @@ fn batch_requests() -> Vec<Request> {
         on_event(MatchAction::Schedule { start: Some(1_900_000_000_000), reference: r() }),
         on_event(MatchAction::Score { report: samples::match_view().board, reference: r() }),
         on_event(MatchAction::Void { reference: r() }),
+        on_event(MatchAction::Abandon { reference: r() }),
+        on_event(MatchAction::Rename { home: "Ash".into(), away: "Elm".into(), reference: r() }),
+        Request::ConfirmedMatch(Box::new(MatchCall {
+            event: EventId(1),
+            action: MatchAction::Abandon { reference: r() },
+        })),
         Request::SetDelayRules { market, rules: Default::default() },
         Request::CashOut(Box::new(CashOut {
             account,
@@ -281,6 +287,7 @@ fn sportsbook_requests() -> Vec<Request> {
         BookRequest::Ticket { account, ticket: TicketId(7) },
         BookRequest::Tickets { account, finalised: true, before: Some(9), limit: 5 },
         BookRequest::Odds { market },
+        BookRequest::SetMatchOdds { event: EventId(1), odds: vec![(market, odds.clone())] },
         BookRequest::SetOdds { market, odds },
         BookRequest::Offer { market },
         BookRequest::Withheld { market },

@@ -250,7 +250,9 @@ impl Fake {
             Request::GetFunds { account } => {
                 Ok(Response::Funds { account: account_view(account, "Ada".into()), complete: true })
             }
-            Request::GetMatch { .. } | Request::Match(_) => Ok(Response::Match(Box::new(samples::match_view()))),
+            Request::GetMatch { .. } | Request::Match(_) | Request::ConfirmedMatch(_) => {
+                Ok(Response::Match(Box::new(samples::match_view())))
+            }
             Request::GetDelayRules { .. } => Ok(Response::DelayRules(Default::default())),
             Request::SetDelayRules { rules, .. } => Ok(Response::DelayRules(rules)),
             Request::StartingPrices { .. } => Ok(Response::StartingPrices(samples::starting_prices())),

@@ -119,6 +119,10 @@ impl Backend for Gateway {
         self.0.correction_counts()
     }
 
+    fn result_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        self.0.result_counts()
+    }
+
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         self.0.identities_pending()
     }

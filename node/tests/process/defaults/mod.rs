@@ -3,5 +3,6 @@
 mod backups;
 mod customers;
 mod markets;
+mod results;
 mod settings;
 mod staff;

@@ -1,17 +1,21 @@
 //! Withdrawals that staff pay, in one cell.
 
 use stakehold_actors::domain::{
-    command::Command,
+    command::{Command, Fund, Instruction, Verdict},
     money::payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
+    ordering::batch::{Batch, BatchOrder, NewOrder},
     oversight::{
         admin::{Actor, AdminCommand, StaffId, Standing},
         cases::Rule,
     },
-    types::{Reference, Refusal},
+    types::{AccountId, MarketDefinition, MarketResult, Minor, Reference, Refusal, RunnerId, Side},
 };
-use stakehold_raft::Out;
+use stakehold_raft::{Machine, Out};
 
-use crate::payments::rig::{ADA, Rig, captured, disputed};
+use crate::{
+    payments::rig::{ADA, Rig, captured, disputed},
+    support::two_runners,
+};
 
 const FIRST: Actor = Actor::Staff(StaffId(1));
 const SECOND: Actor = Actor::Staff(StaffId(2));
@@ -98,6 +102,37 @@ fn a_deposit_that_was_paid_out_with_approval_is_no_longer_unplayed() {
     let deposit = rig.begin(Flow::Deposit, 700).unwrap();
     rig.observe(&deposit, captured());
     let statuses = [2_000, 1].map(|amount| rig.ask(amount, handling).status);
+    assert_eq!(statuses, [PaymentStatus::Requested, PaymentStatus::AwaitingApproval]);
+}
+
+#[test]
+fn an_unmatched_order_plays_nothing_of_a_deposit() {
+    let ((mut rig, _), layer) = (Rig::funded(100_000), AccountId(99));
+    let [funds, creation, back, lay, unmatched, result] = [(); 6].map(|()| rig.reference());
+    rig.run(Command::CreateAccount { account: layer, name: "Layer".into() }).unwrap();
+    rig.run(Command::Deposit { account: layer, amount: Minor(1_000), reference: funds }).unwrap();
+    let definition = MarketDefinition { commission_bp: 0, min_stake: Minor(1), ..two_runners("Final") }.into();
+    let Ok(Verdict::MarketCreated(market)) = rig.run(Command::CreateMarket { definition, reference: creation }) else {
+        panic!()
+    };
+    rig.run(Command::Open { market }).unwrap();
+    for (account, side, price, size, reference) in [
+        (layer, Side::Lay, 200, 100, lay),
+        (ADA, Side::Back, 200, 100, back),
+        (ADA, Side::Back, 100_000, 99_900, unmatched),
+    ] {
+        let orders =
+            vec![BatchOrder::limit(NewOrder::plain(RunnerId(1), side, price, Minor(size)), Default::default())];
+        let batch = Batch { account, market, reference, nonce: 1, market_version: None, orders };
+        let admission = rig.cell.admission(account, market, rig.now).unwrap();
+        let fund = Fund { instruction: Instruction::Batch(batch.into()), admission, attempt: 1, amount: Minor(size) };
+        rig.run(Command::Fund(fund)).unwrap();
+    }
+    let order = MarketResult::FinishingOrder(vec![vec![RunnerId(1)], vec![RunnerId(2)]]);
+    rig.run(Command::Settle { market, result: order, reference: result }).unwrap();
+    rig.cell.fire(rig.now + 1_000, &mut Out::new([].into()));
+    assert_eq!(rig.money()[0], 100_100);
+    let statuses = [200, 1].map(|amount| rig.ask(amount, Handling { approve_unplayed: true, ..INSTANT }).status);
     assert_eq!(statuses, [PaymentStatus::Requested, PaymentStatus::AwaitingApproval]);
 }
 

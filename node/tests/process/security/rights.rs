@@ -14,7 +14,7 @@ use crate::support::{
     exchange::{Exchange, PASSWORD, order},
 };
 
-const ROLES: [&str; 6] = ["trader", "payments", "support", "risk", "auditor", "admin"];
+const ROLES: [&str; 7] = ["trader", "odds", "payments", "support", "risk", "auditor", "admin"];
 const SCOPES: [&str; 3] = ["read", "trade", "withdraw"];
 const OWNER: u64 = 7;
 
@@ -35,8 +35,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner read payments support risk auditor", "cash_out_quote"),
     ("operator owner trade", "place_ticket"),
     ("operator owner read payments support risk auditor", "tickets ticket ticket_receipt activity"),
-    ("operator trader", "set_odds set_offer end_offer"),
-    ("operator trader risk auditor", "offer withheld sportsbook"),
+    ("operator trader odds", "set_odds set_match_odds"),
+    ("operator trader", "set_offer end_offer abandon set_teams confirm_result"),
+    ("operator trader risk auditor", "pending_results"),
+    ("operator trader odds risk auditor", "offer withheld sportsbook"),
     ("operator risk", "set_sportsbook"),
     (
         "operator owner read payments support risk auditor",
@@ -56,7 +58,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator staff", "service_keys cluster_settings"),
     ("operator admin", "add_service_key revoke_service_key"),
     ("operator trader", "feed_heartbeat"),
-    ("operator staff", "approve"),
+    ("operator staff", "approve approve_all"),
     (
         "operator trader",
         "put_catalogue_event update_market create_market open suspend in_play reconcile settle resettle void finalise
@@ -103,12 +105,13 @@ const PUBLIC: &str = "log_in present_factor redeem_reset_code site public_market
                       log_checkpoint log_tile prepare_founding commit_founding livez readyz metrics leaders openapi";
 
 /// What a service key with every role that it can have may not do.
-const FOR_PEOPLE: &str = "approve approve_withdrawal reset_login log_out set_limit time_out exclude";
+const FOR_PEOPLE: &str =
+    "approve approve_all confirm_result approve_withdrawal reset_login log_out set_limit time_out exclude";
 
 fn is_allowed(route: &str, caller: &str) -> bool {
     if caller == "service key" {
         return FOR_PEOPLE.split(' ').all(|name| name != route)
-            && ROLES[..5].iter().any(|role| is_allowed(route, role));
+            && ROLES[..6].iter().any(|role| is_allowed(route, role));
     }
     let rows: Vec<_> =
         ALLOWED.iter().filter(|(_, routes)| routes.split_whitespace().any(|name| name == route)).collect();
@@ -146,6 +149,13 @@ fn body(route: &str) -> Value {
         "open_case" => json!({"rule": "wash", "account": 99, "at": 1, "summary": "Wash trades."}),
         "place_ticket" => json!({"legs": [{"market": 99, "runner": 1, "price": 275}], "unit": 100}),
         "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
+        "set_match_odds" => {
+            let mut odds = body("set_odds");
+            odds["market"] = 99.into();
+            json!({"markets": [odds]})
+        }
+        "set_teams" => json!({"home": "A", "away": "B"}),
+        "approve_all" => json!({"approvals": [99]}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),
         "set_sportsbook" => json!({"bankroll": 0, "min_stake": 100, "max_return": 1_000}),
         "put_match" => json!({"home": "A", "away": "B", "markets": [{"rule": "OVER_UNDER", "lines": [2.5]}]}),
@@ -211,7 +221,7 @@ async fn callers(exchange: &Exchange) -> Vec<(&'static str, Caller)> {
     for role in ROLES {
         callers.push((role, exchange.staff(role, &[role]).await));
     }
-    let key = exchange.operator.post("/v1/service-keys", json!({"name": "all", "roles": ROLES[..5]})).await;
+    let key = exchange.operator.post("/v1/service-keys", json!({"name": "all", "roles": ROLES[..6]})).await;
     callers.push(("service key", token.with_token(&key["token"])));
     callers.push(("newcomer", exchange.newcomer("newcomer", &ROLES).await));
     callers.extend([("token", token), ("operator", exchange.operator.clone())]);

@@ -166,6 +166,8 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::OpenLog { .. }
         | Command::Login(_)
         | Command::By(_)
+        | Command::Resting { .. }
+        | Command::Tested { .. }
         | Command::Admin(_)
         | Command::OpenCase { .. }
         | Command::Decide(_) => None,
@@ -225,7 +227,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         Request::Amend(call) => Command::Amend(call),
         Request::Reconcile { market } => Command::Reconcile { market },
         Request::SetDelayRules { market, rules } => Command::SetDelayRules { market, rules },
-        Request::Match(call) => Command::Match { call, is_firm: false },
+        Request::Match(call) | Request::ConfirmedMatch(call) => Command::Match { call, is_firm: false },
         Request::Protect { account, change } => Command::Protect { account, change },
         Request::RenewHeartbeat { account, timeout_ms, nonce } => {
             Command::RenewHeartbeat { account, timeout_ms, nonce }

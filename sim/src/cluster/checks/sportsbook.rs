@@ -31,7 +31,10 @@ pub fn priced(command: &Command) -> Option<&PricedTicket> {
     let Command::Sportsbook(command) = command else { return None };
     match &**command {
         BookCommand::Place(priced) | BookCommand::Hold(priced) | BookCommand::Confirm(priced) => Some(priced),
-        BookCommand::SetTerms(_) | BookCommand::SetOffer { .. } | BookCommand::SetOdds { .. } => None,
+        BookCommand::SetTerms(_)
+        | BookCommand::SetOffer { .. }
+        | BookCommand::SetOdds { .. }
+        | BookCommand::SetMatchOdds { .. } => None,
     }
 }
 
@@ -47,6 +50,7 @@ pub fn command_of(request: BookRequest) -> Option<Command> {
         BookRequest::Place(ticket) => return Some(unpriced(&ticket)),
         BookRequest::SetTerms(terms) => BookCommand::SetTerms(terms),
         BookRequest::SetOffer { market, offer } => BookCommand::SetOffer { market, offer },
+        BookRequest::SetMatchOdds { event, odds } => BookCommand::SetMatchOdds { event, odds },
         BookRequest::SetOdds { market, odds } => BookCommand::SetOdds { market, odds },
         BookRequest::Ticket { .. }
         | BookRequest::Tickets { .. }
@@ -64,6 +68,7 @@ pub fn cell_of(cells: Cells, command: &BookCommand) -> Option<CellId> {
             Some(cells.cell_of(kind::ACCOUNT, priced.request.account.0))
         }
         BookCommand::SetTerms(_) => Some(CellId(0)),
+        BookCommand::SetMatchOdds { event, .. } => Some(cells.cell_of(kind::EVENT, event.0)),
         BookCommand::SetOffer { market, .. } | BookCommand::SetOdds { market, .. } => there(cells, *market),
     }
 }

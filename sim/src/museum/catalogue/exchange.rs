@@ -295,4 +295,10 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Fixed each-way terms are still quoted when removals have left too few runners." },
     Exhibit { name: "market.uncovered_by_default", layer: "markets", level: Rob, oracle: "Rob", also: &[], needs: &[],
         what: "A new market is `UNCOVERED` whatever the setting says, so a non-runner can leave debt." },
+    Exhibit { name: "result.pays_at_once", layer: "matches", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "A final score pays without a rest, so its correction pays a second time." },
+    Exhibit { name: "match.runners_renamed", layer: "matches", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "A trader can swap the names of a ruled market's runners before any money is there." },
+    Exhibit { name: "offer.conflicts_stay", layer: "sportsbook", level: Rob, oracle: "Rob", also: &[], needs: &[],
+        what: "Old prices stay in a match's other markets, although they make a sure profit with the new ones." },
 ];

@@ -10,7 +10,7 @@ use stakehold_actors::{
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
         listing::{catalogue::Catalogue, events::Event, options::NonRunners},
         ordering::{batch::Amendments, cash_out::CashedOut},
-        oversight::admin::AdminCommand,
+        oversight::{admin::AdminCommand, corrections::Fix},
         sportsbook::TicketId,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },
@@ -67,6 +67,8 @@ const PRODUCTS: u16 = 11;
 pub(super) const SAFEGUARDS: u16 = 12;
 /// From this format on no offer stands on a known outcome, a cash-out is bounded, and a payout is revised.
 pub(super) const KNOWN_OUTCOMES: u16 = 13;
+/// From this format on results can rest, a match's prices are consistent, corrections are exact, and only a decided stake plays.
+pub(super) const MONEY_SAFEGUARDS: u16 = 13;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -100,6 +102,8 @@ pub enum Sent {
     /// With the correction's id.
     Notice(MarketId, AccountId, u64),
     Paid(MarketId, AccountId, i64),
+    /// With the correction's id.
+    VoidLegs(MarketId, u64),
 }
 
 /// What comes due. At one time, in this order.
@@ -116,6 +120,8 @@ pub(super) enum Due {
     /// The next step of reviewing tickets.
     Review,
     Delay(MarketId),
+    /// A second of a result's rest.
+    Rest(MarketId),
 }
 
 #[derive(Debug)]
@@ -166,6 +172,9 @@ pub struct Cell {
     pub cross: i64,
     pub book: Book,
     pub(super) debts: Debts,
+    /// What the command that is running has come with.
+    pub(super) rest_s: Option<u32>,
+    pub(super) conflicts: Option<Vec<MarketId>>,
     pub told: Vec<Told>,
     pub sent: Vec<(CellId, Sent)>,
     /// Wallets and markets that the entry has to do with.
@@ -209,6 +218,8 @@ impl Cell {
             cross: 0,
             book: Book::default(),
             debts: Debts::default(),
+            rest_s: None,
+            conflicts: None,
             told: vec![],
             sent: vec![],
             wallets_touched: vec![],
@@ -228,7 +239,7 @@ impl Cell {
     pub(super) fn market(&mut self, market: MarketId) -> Result<&mut Market, Refusal> {
         self.markets_touched.insert(market);
         let market = self.markets.get_mut(&market).ok_or(Refusal::UnknownMarket)?;
-        market.now = self.stamp;
+        (market.now, market.format) = (self.stamp, self.format);
         Ok(market)
     }
 
@@ -254,7 +265,7 @@ impl Cell {
         for what in &due {
             self.due.remove(what);
         }
-        for (_, what) in due {
+        for (at, what) in due {
             match what {
                 Due::Start(market) => self.start(market),
                 Due::Heartbeat(account) => {
@@ -272,6 +283,7 @@ impl Cell {
                 }
                 Due::Settlement(market) => self.pay(market),
                 Due::Delay(market) => self.end_delays(market, None),
+                Due::Rest(market) => self.count_second(market, at),
                 Due::Seal(market) => self.seal(market),
                 Due::Ticket(ticket) => self.ticket_due(ticket),
                 Due::Review => self.review_step(self.step),
@@ -285,7 +297,9 @@ impl Cell {
 
     /// The answer to a command. `busy`: the stream to the market's cell may be at its bound.
     pub fn command(&mut self, command: &Command, busy: bool) -> Verdict {
-        self.dispatch(command, busy).unwrap_or_else(Verdict::Refused)
+        let verdict = self.dispatch(command, busy).unwrap_or_else(Verdict::Refused);
+        (self.rest_s, self.conflicts) = (None, None);
+        verdict
     }
 
     pub(super) fn dispatch(&mut self, command: &Command, busy: bool) -> Result<Verdict, Refusal> {
@@ -307,6 +321,28 @@ impl Cell {
                 if self.format < SAFEGUARDS =>
             {
                 Err(Refusal::WrongState)
+            }
+            Command::Resting { .. } | Command::Tested { .. } if self.format < MONEY_SAFEGUARDS => {
+                Err(Refusal::WrongState)
+            }
+            Command::Correct(correction)
+                if matches!(correction.fix, Fix::VoidSpan { .. }) && self.format < MONEY_SAFEGUARDS =>
+            {
+                Err(Refusal::WrongState)
+            }
+            Command::Resting { rest_s, command } => {
+                self.rest_s = Some(*rest_s);
+                self.dispatch(command, busy)
+            }
+            Command::Tested { .. } if busy => Ok(Verdict::Busy),
+            Command::Tested { test, command } => {
+                self.conflicts = Some(test.conflicts.clone());
+                self.dispatch(command, busy)
+            }
+            Command::Open { market } | Command::TurnInPlay { market, .. } | Command::Reconcile { market }
+                if self.is_resting(*market) =>
+            {
+                Err(Refusal::ResultPending)
             }
             Command::Step => self.step_early(),
             Command::Correct(correction) => {
@@ -396,6 +432,12 @@ impl Cell {
                 self.market(market)?.news.clear();
                 Ok(Verdict::Done)
             }
+            Command::By(by)
+                if let Command::Admin(admin) = &by.command
+                    && let AdminCommand::ConfirmResult { market } = **admin =>
+            {
+                self.confirm(market)
+            }
             Command::Login(_)
             | Command::By(_)
             | Command::Admin(_)
@@ -433,7 +475,9 @@ impl Cell {
                 let (now, market) = (self.stamp, self.markets.get_mut(&id).expect("it was listed"));
                 let has_begun = market.definition.start.is_some_and(|start| start <= now);
                 market.missed_start |= has_begun && market.status == MarketStatus::Suspended;
+                market.format = format;
             }
+            self.follow_scores_again();
         }
     }
 
@@ -545,15 +589,18 @@ impl Cell {
             Command::UpdateMarket { market, update, .. } => self.update_market(*market, update),
             Command::RemoveRunner { market, runner, factor, .. } => {
                 let format = self.format;
+                let rest = self.market(*market)?.rest_without(*runner)?;
                 self.live(*market, |market| market.remove(*runner, *factor, format))?;
+                self.market(*market)?.rest = rest;
                 self.spread_removal(*market, *runner);
                 Ok(Verdict::Done)
             }
-            Command::Settle { market, result, .. } => {
+            Command::Settle { market, result, .. } | Command::Resettle { market, result, .. }
+                if matches!(command, Command::Settle { .. }) || self.is_resting(*market) =>
+            {
                 self.require_places(*market, result)?;
-                self.live(*market, |market| market.settle(result).map(|()| Moves::default()))?;
+                self.give(*market, result, false)?;
                 self.spread_result(*market, result);
-                self.due.insert((self.stamp, Due::Settlement(*market)));
                 Ok(Verdict::Done)
             }
             Command::Resettle { market, result, .. } => {
@@ -690,6 +737,9 @@ impl Cell {
 
     pub(super) fn pay(&mut self, id: MarketId) {
         let step = self.step;
+        let Ok(market) = self.market(id) else { return };
+        let unstaked = market.release_unstaked(step);
+        self.moved(id, &unstaked, CreditKind::Release, CollectKind::NonRunner);
         let Ok(market) = self.market(id) else { return };
         let (moves, finished) = market.pay(step);
         let version = market.version;

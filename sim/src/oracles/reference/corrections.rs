@@ -1,24 +1,26 @@
 //! Corrections in the reference exchange (`docs/operations/corrections.md`). It never files a fill, so it changes them in
 //! their list.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{CollectKind, CreditKind, Verdict},
+    command::Verdict,
     listing::options::NonRunners,
-    oversight::corrections::{Bets, Correction, CorrectionMessage, Fix},
+    oversight::corrections::{Bets, Correction, CorrectionMessage, Fix, SpanLegs},
     types::{AccountId, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
 use stakehold_raft::CellId;
 
 use super::{
-    cell::{Cell, Due, Sent},
+    cell::{Cell, Due, MONEY_SAFEGUARDS, Sent},
     lifecycle::Moves,
+    lines,
     market::{Fill, HOUSE, Market, worst},
     rules::{reduced, reduced_winnings},
+    slices,
 };
 
-/// The fills that can be voided only together.
+/// The fills that balance each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Set {
     /// The place of the incoming order.
@@ -26,24 +28,18 @@ pub enum Set {
     Auction(RunnerId),
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Hold {
-    pub gain: i64,
-    pub unpaid: i64,
-}
-
 /// A cell's side of the corrections' debts.
 #[derive(Debug, Default)]
 pub struct Debts {
-    /// What was collected, and what is left of it.
+    /// What the market counts as unpaid, and what is left of it.
     open: BTreeMap<(AccountId, MarketId), (i64, i64)>,
     paid: Vec<(MarketId, AccountId, i64)>,
     pub(super) written_off: BTreeMap<(AccountId, MarketId), i64>,
     last_time: Option<u64>,
 }
 
-/// Each fill's new price, or `None` if it becomes void.
-type Prices = Vec<Option<u32>>;
+/// Each fill as it is to be. Without a stake it is void.
+type Prices = Vec<Fill>;
 
 impl Market {
     fn void_prices(&self, bets: &Bets) -> Result<Prices, Refusal> {
@@ -62,10 +58,21 @@ impl Market {
         if !bets.orders.iter().all(has_fill) {
             return Err(Refusal::NothingToCorrect);
         }
-        let sets = Vec::from_iter(self.fills.iter().filter(|fill| is_chosen(fill)).filter_map(|fill| fill.set));
-        let stands = |fill: &Fill| !is_chosen(fill) && fill.set.is_none_or(|set| !sets.contains(&set));
-        let prices = Vec::from_iter(self.fills.iter().map(|fill| stands(fill).then_some(fill.price)));
-        if prices.contains(&None) { Ok(prices) } else { Err(Refusal::NothingToCorrect) }
+        let mut fills = self.fills.clone();
+        for fill in self.fills.iter().filter(|fill| is_chosen(fill)) {
+            let is_with = |other: &Fill| match fill.set {
+                Some(Set::Auction(_)) if self.format >= MONEY_SAFEGUARDS => false,
+                set => set.is_some() && other.set == set,
+            };
+            let set = Vec::from_iter(self.fills.iter().copied().filter(is_with));
+            let stakes = match self.format >= MONEY_SAFEGUARDS {
+                true => slices::standing(&set, &Vec::from_iter(set.iter().map(is_chosen))),
+                false => vec![0; set.len()],
+            };
+            fills.iter_mut().filter(|other| is_with(other)).zip(stakes).for_each(|(other, stake)| other.stake = stake);
+        }
+        fills.iter_mut().filter(|fill| is_chosen(fill)).for_each(|fill| fill.stake = 0);
+        if self.fills.iter().any(is_chosen) { Ok(fills) } else { Err(Refusal::NothingToCorrect) }
     }
 
     fn prices_by_factors(&self) -> Prices {
@@ -75,7 +82,11 @@ impl Market {
             factor => reduced(price, factor),
         };
         let price = |fill: &Fill| self.removals[fill.removals..].iter().fold(fill.original, reduce);
-        self.fills.iter().map(|fill| (!self.removals.contains(&fill.runner)).then(|| price(fill))).collect()
+        let reduced = |fill: &Fill| match self.removals.contains(&fill.runner) {
+            true => Fill { stake: 0, ..*fill },
+            false => Fill { price: price(fill), ..*fill },
+        };
+        self.fills.iter().map(reduced).collect()
     }
 
     /// Changes the factors, and returns the fills' prices.
@@ -114,22 +125,21 @@ impl Market {
     /// Changes the fills, and returns their parties.
     fn reprice(&mut self, prices: Prices) -> Vec<AccountId> {
         let (before, mut parties) = (self.positions(), Vec::new());
-        for (mut fill, price) in std::mem::take(&mut self.fills).into_iter().zip(prices) {
-            if price != Some(fill.price) {
-                parties.extend(self.parties(&fill).map(|(account, _)| account));
-                self.count(&fill, -1);
-                for at in [fill.back, fill.lay].into_iter().filter(|at| *at != HOUSE) {
-                    let order = &mut self.orders[at];
-                    order.value += i128::from(fill.stake) * (i128::from(price.unwrap_or(0)) - i128::from(fill.price));
-                    order.void_part += if price.is_none() { fill.stake } else { 0 };
-                    self.touched.push(at);
-                }
-                let Some(price) = price else { continue };
-                fill.price = price;
-                self.count(&fill, 1);
+        let mut changes = Vec::from_iter(self.fills.iter().copied().zip(prices.iter().copied()));
+        changes.retain(|(old, new)| (old.stake, old.price) != (new.stake, new.price));
+        self.follow_changes(&changes);
+        for (old, new) in changes {
+            parties.extend(self.parties(&old).map(|(account, _)| account));
+            self.count(&old, -1);
+            self.count(&new, 1);
+            for at in [old.back, old.lay].into_iter().filter(|at| *at != HOUSE) {
+                let value = |fill: Fill| i128::from(fill.stake) * i128::from(fill.price);
+                self.orders[at].value += value(new) - value(old);
+                self.orders[at].void_part += old.stake - new.stake;
+                self.touched.push(at);
             }
-            self.fills.push(fill);
         }
+        (self.fills, self.is_corrected) = (prices.into_iter().filter(|fill| fill.stake > 0).collect(), true);
         parties.sort_unstable();
         parties.dedup();
         let after = self.positions();
@@ -140,7 +150,10 @@ impl Market {
                 (old.0 - new.0, old.1 - new.1)
             };
             let losses = Vec::from_iter(self.live.iter().map(loss));
-            let best = -worst(&losses, self.definition.winners.into(), self.definition.complete);
+            let best = -match self.definition.winners {
+                0 => lines::least_profit(&self.definition, &losses),
+                winners => worst(&losses, winners.into(), self.definition.complete),
+            };
             self.holds.entry(*account).or_default().gain += best.max(0);
         }
         self.live.retain(|runner| !self.removals.contains(runner));
@@ -161,8 +174,9 @@ impl Market {
         self.drop_claims();
         let collects = self.cover();
         collects.iter().for_each(|(account, amount)| self.holds.entry(*account).or_default().unpaid += amount);
+        self.trail.iter_mut().for_each(|trail| trail.asked.extend(collects.iter().map(|(account, _)| *account)));
         if self.holds.values().all(|hold| hold.unpaid == 0) {
-            self.holds.clear();
+            (self.holds, self.trail) = Default::default();
         }
         Moves { collects, is_awaited: true, ..self.release_all() }
     }
@@ -172,22 +186,20 @@ impl Cell {
     pub(super) fn correct(&mut self, correction: &Correction) -> Result<Verdict, Refusal> {
         correction.validate().map_err(|_| Refusal::InvalidDefinition)?;
         match correction.fix {
+            Fix::VoidSpan { event, account, span } => {
+                let known = self.events.get(&event).cloned().or(self.event_records.get(&event).map(|_| Vec::new()));
+                let markets = known.ok_or(Refusal::UnknownEvent)?.into_iter().filter(|id| !self.markets[id].finalised);
+                self.void_span(&SpanLegs { markets: markets.collect(), account, span })?;
+            }
+            Fix::VoidBets { market, bets: Bets { ref orders, account, span: Some(span) } }
+                if orders.is_empty() && self.format >= MONEY_SAFEGUARDS =>
+            {
+                self.void_span(&SpanLegs { markets: [market].into(), account, span })?;
+            }
             Fix::VoidBets { market, .. } | Fix::Factor { market, .. } | Fix::NonRunner { market, .. } => {
-                let mut trial = self.market(market)?.clone();
-                let prices = trial.corrected_prices(&correction.fix)?;
+                self.market(market)?.clone().corrected_prices(&correction.fix)?;
                 let id = self.next_correction();
-                for account in trial.reprice(prices) {
-                    match self.wallet_cell(account) {
-                        cell if cell == self.id => self.announce(account, id, Some(market), 0),
-                        cell => self.sent.push((cell, Sent::Notice(market, account, id))),
-                    }
-                }
-                let is_settled = trial.result.is_some();
-                self.live(market, |market| {
-                    *market = trial;
-                    Ok(market.adjust())
-                })?;
-                self.due.extend(is_settled.then_some((self.stamp, Due::Settlement(market))));
+                self.correct_market(id, market, &correction.fix)?;
             }
             Fix::VoidTicket { ticket, leg } => self.amend_ticket(ticket, leg, None)?,
             Fix::Reprice { ticket, leg, price } => self.amend_ticket(ticket, Some(leg), Some(price))?,
@@ -202,6 +214,56 @@ impl Cell {
             }
         }
         Ok(Verdict::Done)
+    }
+
+    fn correct_market(&mut self, id: u64, market: MarketId, fix: &Fix) -> Result<(), Refusal> {
+        let mut trial = self.market(market)?.clone();
+        let prices = trial.corrected_prices(fix)?;
+        for account in trial.reprice(prices) {
+            match self.wallet_cell(account) {
+                cell if cell == self.id => self.announce(account, id, Some(market), 0),
+                cell => self.sent.push((cell, Sent::Notice(market, account, id))),
+            }
+        }
+        let (is_settled, is_score) =
+            (trial.result.is_some(), self.format >= MONEY_SAFEGUARDS && self.follows_score(market));
+        self.live(market, |market| {
+            *market = trial;
+            Ok(market.adjust())
+        })?;
+        self.due.extend(is_settled.then_some((self.stamp, Due::Settlement(market))));
+        if is_score {
+            self.follow_score(market);
+        }
+        Ok(())
+    }
+
+    fn void_span(&mut self, legs: &SpanLegs) -> Result<(), Refusal> {
+        let mut fixes = Vec::new();
+        for &market in &legs.markets {
+            let fix = Fix::VoidBets {
+                market,
+                bets: Bets { orders: Vec::new(), account: legs.account, span: Some(legs.span) },
+            };
+            match self.market(market)?.clone().corrected_prices(&fix) {
+                Err(Refusal::NothingToCorrect) => {}
+                checked => fixes.push(checked.map(|_| (market, fix))?),
+            }
+        }
+        let cells = BTreeSet::from_iter(legs.markets.iter().flat_map(|market| self.subscribers(*market)));
+        if fixes.is_empty() && cells.is_empty() {
+            return Err(Refusal::NothingToCorrect);
+        }
+        let id = self.next_correction();
+        fixes.iter().try_for_each(|(market, fix)| self.correct_market(id, *market, fix))?;
+        legs.markets.iter().for_each(|market| _ = self.halt(*market));
+        for cell in cells {
+            match cell == self.id {
+                true => self.void_legs(id, legs),
+                false => self.sent.extend(legs.markets.iter().map(|market| (cell, Sent::VoidLegs(*market, id)))),
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn next_correction(&mut self) -> u64 {
@@ -219,6 +281,10 @@ impl Cell {
             CorrectionMessage::Notice { market, correction, accounts } => {
                 accounts.iter().for_each(|account| self.announce(*account, correction.0, Some(*market), 0));
             }
+            CorrectionMessage::VoidLegs { correction, legs } => {
+                self.raise(MONEY_SAFEGUARDS);
+                self.void_legs(correction.0, legs);
+            }
             CorrectionMessage::Paid { market, lines } => {
                 lines.iter().for_each(|(account, amount)| self.note_paid(*market, *account, amount.0));
                 self.end_holds(*market);
@@ -230,8 +296,10 @@ impl Cell {
         if left == 0 {
             return self.debts.paid.push((market, account, collected));
         }
+        let told = (self.format >= MONEY_SAFEGUARDS).then_some(collected - left);
+        self.debts.paid.extend(told.map(|paid| (market, account, paid)));
         let debt = self.debts.open.entry((account, market)).or_default();
-        *debt = (debt.0 + collected, debt.1 + left);
+        *debt = (debt.0 + collected - told.unwrap_or(0), debt.1 + left);
     }
 
     /// After each command, message and deadline.
@@ -247,7 +315,9 @@ impl Cell {
                 self.debts.open.retain(|&(debtor, market), (collected, left)| {
                     let part = if debtor == account { repaid.min(*left) } else { 0 };
                     (repaid, *left) = (repaid - part, *left - part);
-                    self.debts.paid.extend((*left == 0).then_some((market, debtor, *collected)));
+                    if *left == 0 || part > 0 && self.format >= MONEY_SAFEGUARDS {
+                        self.debts.paid.push((market, debtor, std::mem::replace(collected, *left) - *left));
+                    }
                     *left > 0
                 });
             }
@@ -256,35 +326,17 @@ impl Cell {
                 return;
             }
             paid.sort_unstable();
-            for (market, account, amount) in paid {
-                match CellId(market.cell().expect("it exists")) {
+            for lines in paid.chunk_by(|a, b| a.0 == b.0) {
+                match CellId(lines[0].0.cell().expect("it exists")) {
                     cell if cell == self.id => {
-                        self.note_paid(market, account, amount);
-                        self.end_holds(market);
+                        lines.iter().for_each(|&(market, account, amount)| self.note_paid(market, account, amount));
+                        self.end_holds(lines[0].0);
                     }
-                    cell => self.sent.push((cell, Sent::Paid(market, account, amount))),
+                    cell => self.sent.extend(
+                        lines.iter().map(|&(market, account, amount)| (cell, Sent::Paid(market, account, amount))),
+                    ),
                 }
             }
-        }
-    }
-
-    fn note_paid(&mut self, market: MarketId, account: AccountId, amount: i64) {
-        self.market(market).expect("it has collected").holds.get_mut(&account).expect("it waits").unpaid -= amount;
-    }
-
-    pub(super) fn end_holds(&mut self, id: MarketId) {
-        let Ok(market) = self.market(id) else { return };
-        if market.reached.is_some() || market.holds.values().any(|hold| hold.unpaid > 0) {
-            return;
-        }
-        let parties = Vec::from_iter(std::mem::take(&mut market.holds).into_keys());
-        if market.result.is_none() {
-            let moves = market.released(&parties);
-            return self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);
-        }
-        let held = Vec::from_iter(parties.iter().map(|account| std::mem::take(&mut market.stake_mut(*account).margin)));
-        for (account, held) in parties.into_iter().zip(held).filter(|(_, held)| *held > 0) {
-            self.credit(id, account, held, CreditKind::Correction, held);
         }
     }
 }

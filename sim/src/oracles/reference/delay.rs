@@ -73,7 +73,10 @@ impl Market {
             Action::Replace(_) => false,
         };
         let mut own = self.waiting_of(instruction.account());
-        if self.holds.contains_key(&instruction.account()) {
+        if self
+            .kept_of(instruction.account())
+            .is_none_or(|kept| kept > 0 && matches!(instruction, Instruction::CashOut(_)))
+        {
             Some(Refusal::CorrectionUnpaid)
         } else if kills && self.in_play && !self.rules.fill_or_kill {
             Some(Refusal::FillOrKillNotAllowed)

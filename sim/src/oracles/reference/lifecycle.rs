@@ -10,9 +10,9 @@ use stakehold_actors::domain::{
 
 use super::{
     auction::Auctions,
-    cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES, SAFEGUARDS},
+    cell::{BET_DELAY_MAX_S, MONEY_SAFEGUARDS, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES, SAFEGUARDS},
     lines,
-    market::Market,
+    market::{Market, worst},
     rules::{Ratio, commission, fits, reduced, reduced_winnings, share},
 };
 
@@ -191,7 +191,9 @@ impl Market {
     fn take_result(&mut self, given: &MarketResult) -> Result<(), Refusal> {
         let (winners, mut result, mut finishing_order) = (usize::from(self.definition.winners), given.clone(), vec![]);
         if winners == 0 && *given != MarketResult::Void {
-            self.result = Some(lines::take(&self.definition, given).ok_or(Refusal::InvalidResult)?.1);
+            self.result = Some(
+                lines::take(&self.definition, given, self.format >= MONEY_SAFEGUARDS).ok_or(Refusal::InvalidResult)?.1,
+            );
             return Ok(());
         }
         if let MarketResult::Score(_) = given {
@@ -270,6 +272,7 @@ impl Market {
                 moves.collects.push((stake.account, -payout));
                 if moves.is_awaited {
                     self.holds.entry(stake.account).or_default().unpaid -= payout;
+                    self.trail.iter_mut().for_each(|trail| trail.asked.push(stake.account));
                 }
             }
             if payout > stake.margin || margin != stake.margin {
@@ -290,17 +293,40 @@ impl Market {
         (moves, finished)
     }
 
+    /// Each live runner's position, unless the result returns the bets on its line.
+    fn decided_worth(&self, position: impl Fn(RunnerId) -> (i64, i64)) -> Vec<(i64, i64)> {
+        let is_returned = |runner| matches!(&self.result, Some(MarketResult::Fractions(all)) if all.iter().all(|(id, _)| *id != runner));
+        self.live.iter().map(|runner| if is_returned(*runner) { (0, 0) } else { position(*runner) }).collect()
+    }
+
+    /// Among the accounts that are paid next, each winner gets back the margin that no decided bet has risked.
+    pub fn release_unstaked(&mut self, accounts: usize) -> Moves {
+        let mut moves = Moves::default();
+        let Some(first) = self.reached.filter(|_| self.version == 1 && self.format >= MONEY_SAFEGUARDS) else {
+            return moves;
+        };
+        for at in first..self.stakes.len().min(first + accounts) {
+            let position = |runner| self.stakes[at].positions.get(&runner).copied().unwrap_or_default();
+            let staked = match self.definition.winners {
+                0 => lines::exposure(&self.definition, &self.decided_worth(position)),
+                winners => (-worst(&self.decided_worth(position), winners.into(), self.definition.complete)).max(0),
+            };
+            let (account, excess) = (self.stakes[at].account, self.stakes[at].margin - staked);
+            if self.net(position) > 0 && excess > 0 && !self.holds.contains_key(&account) {
+                self.stakes[at].margin = staked;
+                moves.credits.push((account, excess, excess));
+            }
+        }
+        moves
+    }
+
     /// One floor over the exact values on all runners.
-    fn net(&self, position: impl Fn(RunnerId) -> (i64, i64)) -> i64 {
+    pub fn net(&self, position: impl Fn(RunnerId) -> (i64, i64)) -> i64 {
         let Some(MarketResult::Fractions(fractions)) = &self.result else { return 0 };
         if self.definition.winners == 0 {
-            let (score, _) =
-                lines::take(&self.definition, &MarketResult::Fractions(fractions.clone())).expect("it was stored");
-            return lines::net(
-                &self.definition,
-                score,
-                &Vec::from_iter(self.live.iter().map(|runner| position(*runner))),
-            );
+            let stored = MarketResult::Fractions(fractions.clone());
+            let (score, _) = lines::take(&self.definition, &stored, true).expect("it was stored");
+            return lines::net(&self.definition, score, &self.decided_worth(position));
         }
         let mut exact = Ratio::ZERO;
         for (runner, fraction) in fractions {

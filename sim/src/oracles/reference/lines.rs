@@ -52,17 +52,25 @@ fn fractions(definition: &MarketDefinition, score: Score) -> Vec<(RunnerId, WinF
     listed.collect()
 }
 
-/// The score of a result that is not void, or one that gives the same fractions, and the result as it is stored.
-pub fn take(definition: &MarketDefinition, result: &MarketResult) -> Option<(Score, MarketResult)> {
-    let score = match result {
-        MarketResult::Score(score) => *score,
-        MarketResult::Fractions(given) => scores().find(|score| {
-            let right = fractions(definition, *score);
-            right.len() == given.len() && right.iter().all(|entry| given.contains(entry))
+/// The score of a result that is not void, or one that gives the same fractions, and the result as it is stored. With
+/// `may_omit`, a line that has no entry is void.
+pub fn take(definition: &MarketDefinition, result: &MarketResult, may_omit: bool) -> Option<(Score, MarketResult)> {
+    let (score, stored) = match result {
+        MarketResult::Score(score) => (*score, fractions(definition, *score)),
+        MarketResult::Fractions(given) => scores().find_map(|score| {
+            let mut right = fractions(definition, score);
+            right.retain(|(id, _)| !may_omit || !is_omitted(definition, given, *id));
+            (right.len() == given.len() && right.iter().all(|entry| given.contains(entry))).then_some((score, right))
         })?,
         MarketResult::Void | MarketResult::FinishingOrder(_) => return None,
     };
-    Some((score, MarketResult::Fractions(fractions(definition, score))))
+    Some((score, MarketResult::Fractions(stored)))
+}
+
+/// Whether neither runner of this one's line has an entry.
+pub fn is_omitted(definition: &MarketDefinition, given: &[(RunnerId, WinFraction)], runner: RunnerId) -> bool {
+    let mut own = definition.runners.chunks(2).filter(|line| line.iter().any(|listed| listed.id == runner)).flatten();
+    own.all(|listed| given.iter().all(|(id, _)| *id != listed.id))
 }
 
 /// Twice the profit on the runner at this index. `worth` is its profit if it wins, and if it loses.

@@ -19,9 +19,11 @@ use stakehold_raft::machine::Stamp;
 
 use super::{
     auction::Auctions,
-    corrections::{Hold, Set},
+    corrections::Set,
     delay::Waiting,
+    holds::{Hold, Trail},
     lines,
+    rests::Rest,
     rules::cost,
 };
 use crate::table::Table;
@@ -174,6 +176,13 @@ pub struct Market {
     pub cancel_epochs: BTreeMap<AccountId, u64>,
     pub entered: BTreeSet<AccountId>,
     pub holds: BTreeMap<AccountId, Hold>,
+    /// `None` without holds, and for those of an older format.
+    pub trail: Option<Trail>,
+    pub rest: Option<Rest>,
+    /// Whether a correction has changed it.
+    pub is_corrected: bool,
+    /// The cell's.
+    pub format: u16,
     /// The time of the entry that last touched it.
     pub now: Stamp,
 }
@@ -220,6 +229,10 @@ impl Market {
             cancel_epochs: BTreeMap::new(),
             entered: BTreeSet::new(),
             holds: BTreeMap::new(),
+            trail: None,
+            rest: None,
+            is_corrected: false,
+            format: 0,
             now: 0,
             definition,
         }

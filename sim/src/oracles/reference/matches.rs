@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
 use stakehold_raft::ids::kind;
 
 use super::{
-    cell::{Cell, Due, KNOWN_OUTCOMES, SAFEGUARDS},
+    cell::{Cell, Due, KNOWN_OUTCOMES, MONEY_SAFEGUARDS, SAFEGUARDS},
     lifecycle::Moves,
     lines,
     market::Market,
@@ -36,7 +36,7 @@ impl Match {
             if rule.kind == RuleKind::HalfTime { board.half_time? } else { board.full_time? };
         let winner = match rule.kind {
             RuleKind::Handicap | RuleKind::GoalLine => {
-                return Some(lines::take(&market.definition, &MarketResult::Score(full))?.1);
+                return Some(lines::take(&market.definition, &MarketResult::Score(full), false)?.1);
             }
             RuleKind::DrawNoBet if home == away => return Some(MarketResult::Void),
             RuleKind::MatchOdds | RuleKind::DrawNoBet | RuleKind::HalfTime => leader(full, "The Draw"),
@@ -54,6 +54,20 @@ impl Match {
         let fractions = runners
             .map(|runner| (runner.id, WinFraction { numerator: u32::from(runner.name == winner), denominator: 1 }));
         Some(MarketResult::Fractions(fractions.collect()))
+    }
+
+    /// What no further goal could change stands, and the rest is void. Half of a quarter line can stand by itself.
+    fn abandoned(&self, rule: &Rule, market: &Market) -> MarketResult {
+        let now = self.board.live.unwrap_or_default();
+        match self.result(Scoreboard { full_time: Some(now), ..self.board }, rule, market) {
+            Some(MarketResult::Fractions(shares)) if rule.kind == RuleKind::GoalLine => {
+                let over_wins = |line: &&[(RunnerId, WinFraction)]| line[1].1.numerator > 0;
+                let decided = Vec::from_iter(shares.chunks(2).filter(over_wins).flatten().copied());
+                if decided.is_empty() { MarketResult::Void } else { MarketResult::Fractions(decided) }
+            }
+            Some(result) if self.is_decided(market) => result,
+            _ => MarketResult::Void,
+        }
     }
 
     /// Whether the market's period is over, or every score that can still come gives one result.
@@ -78,7 +92,8 @@ impl Cell {
         is_firm: bool,
     ) -> Result<Verdict, Refusal> {
         let event = call.event;
-        if self.format < SAFEGUARDS {
+        let is_new = matches!(call.action, MatchAction::Abandon { .. } | MatchAction::Rename { .. });
+        if self.format < if is_new { MONEY_SAFEGUARDS } else { SAFEGUARDS } {
             return Err(Refusal::WrongState);
         }
         if call.validate().is_err() || self.cells.cell_of(kind::EVENT, event.0) != self.id {
@@ -101,7 +116,7 @@ impl Cell {
                 for id in markets {
                     let turn =
                         |market: &mut Market| market.turn_in_play(bet_delay_s.unwrap_or(market.definition.bet_delay_s));
-                    if self.live(id, turn).is_err() {
+                    if self.is_resting(id) || self.live(id, turn).is_err() {
                         let _ = self.halt(id);
                         self.market(id)?.missed_start = true;
                     }
@@ -111,15 +126,19 @@ impl Cell {
                 return self.once_by(command, None, reference, |cell| Ok(cell.schedule(event, &markets, *start)));
             }
             (MatchAction::Void { reference }, Some(mut markets)) => {
-                markets.retain(|id| self.markets[id].version == 0);
+                markets.retain(|id| !self.has_result(*id));
                 return self.once_by(command, None, reference, |cell| {
-                    markets.into_iter().for_each(|id| cell.impose(id, &MarketResult::Void));
+                    markets.into_iter().for_each(|id| cell.impose(id, &MarketResult::Void, false));
                     Ok(Verdict::Done)
                 });
             }
-            (MatchAction::Score { report, reference }, Some(markets)) => {
+            (MatchAction::Rename { home, away, reference }, Some(markets)) => {
+                return self.once_by(command, None, reference, |cell| cell.rename(event, &markets, home, away));
+            }
+            (MatchAction::Score { reference, .. } | MatchAction::Abandon { reference }, Some(markets)) => {
                 if !self.calls.contains_key(&(None, reference.clone())) {
-                    self.score(event, &markets, *report)?;
+                    let report = if let MatchAction::Score { report, .. } = call.action { Some(report) } else { None };
+                    self.score(event, &markets, report)?;
                 }
                 return self.once_by(command, None, reference, |_| Ok(Verdict::Done));
             }
@@ -229,45 +248,123 @@ impl Cell {
         Verdict::Done
     }
 
-    fn impose(&mut self, id: MarketId, result: &MarketResult) {
+    fn has_result(&self, id: MarketId) -> bool {
+        self.markets[&id].version > 0 || self.is_resting(id)
+    }
+
+    fn rename(&mut self, event: EventId, markets: &[MarketId], home: &str, away: &str) -> Result<Verdict, Refusal> {
+        let old = self.matches.get(&event).ok_or(Refusal::NotAMatch)?.teams.clone();
+        if markets.iter().any(|id| self.has_result(*id)) {
+            return Err(Refusal::MarketClosed);
+        }
+        let (name, ruled) = (format!("{home} v {away}"), self.ruled_markets(event));
+        for id in markets {
+            let renamed = |name: &str| name.replace(&old[0], "<").replace(&old[1], away).replace('<', home);
+            let runners = self.markets[id].definition.runners.iter().filter(|_| ruled.contains(id));
+            let runner_names = runners.map(|runner| (runner.id, renamed(&runner.name))).collect();
+            self.update_market(
+                *id,
+                &MarketUpdate { event_name: Some(name.clone()), runner_names, ..MarketUpdate::default() },
+            )?;
+        }
+        self.matches.entry(event).and_modify(|known| known.teams = [home.into(), away.into()]);
+        self.event_records.entry(event).and_modify(|record| record.name = name);
+        Ok(Verdict::Done)
+    }
+
+    pub(super) fn ruled_markets(&self, event: EventId) -> Vec<MarketId> {
+        self.matches.get(&event).into_iter().flat_map(|known| &known.markets).map(|(id, ..)| *id).collect()
+    }
+
+    pub(super) fn follows_score(&self, id: MarketId) -> bool {
+        let market = &self.markets[&id];
+        let mut ruled = self.matches.get(&market.definition.event).into_iter().flat_map(|known| &known.markets);
+        ruled.any(|(own, _, version)| (*own, *version) == (id, market.version))
+    }
+
+    pub(super) fn follow_score(&mut self, id: MarketId) {
+        let market = &self.markets[&id];
+        let ruled = self.matches.get_mut(&market.definition.event).into_iter().flat_map(|known| &mut known.markets);
+        ruled.filter(|(own, ..)| *own == id).for_each(|(.., version)| *version = market.version);
+    }
+
+    /// In an older format, a correction of bets made a score's market look settled by hand.
+    pub(super) fn follow_scores_again(&mut self) {
+        for known in self.matches.clone().values() {
+            for (id, rule, version) in &known.markets {
+                let market = &self.markets[id];
+                if *version > 0 && market.is_corrected && market.result == known.result(known.board, rule, market) {
+                    self.follow_score(*id);
+                }
+            }
+        }
+    }
+
+    fn impose(&mut self, id: MarketId, result: &MarketResult, is_score: bool) {
         if self.markets[&id].status == MarketStatus::Inactive {
             let _ = self.live(id, |market| {
                 (market.status, market.epoch) = (MarketStatus::Suspended, market.epoch + 1);
                 Ok(Moves::default())
             });
         }
-        let settled = self.live(id, |market| match market.version {
-            0 => market.settle(result).map(|()| Moves::default()),
-            _ => market.resettle(result).map(|rounding| Moves { rounding: -rounding, ..Moves::default() }),
-        });
-        self.due.extend(settled.ok().map(|_| (self.stamp, Due::Settlement(id))));
+        if self.markets[&id].version == 0 {
+            return self.give(id, result, is_score).expect("it fits");
+        }
+        let resettle = |market: &mut Market| {
+            market.resettle(result).map(|rounding| Moves { rounding: -rounding, ..Moves::default() })
+        };
+        self.live(id, resettle).expect("it fits");
+        self.due.insert((self.stamp, Due::Settlement(id)));
+        self.follow_score(id);
     }
 
-    fn score(&mut self, event: EventId, markets: &[MarketId], report: Scoreboard) -> Result<(), Refusal> {
-        let mut known = self.matches.get(&event).cloned().ok_or(Refusal::NotAMatch)?;
-        let (before, board) = (known.board.live.unwrap_or_default(), known.board.with(report)?);
-        let mut changes = Vec::new();
-        for (at, (id, rule, version)) in known.markets.iter().enumerate() {
-            let market = &self.markets[id];
-            let result = known.result(board, rule, market).filter(|result| market.result.as_ref() != Some(result));
-            changes.extend(
-                result.filter(|_| market.version == *version && !market.finalised).map(|result| (at, *id, result)),
-            );
+    /// Without a report, the match is abandoned.
+    fn score(&mut self, event: EventId, markets: &[MarketId], report: Option<Scoreboard>) -> Result<(), Refusal> {
+        let known = self.matches.get(&event).cloned().ok_or(Refusal::NotAMatch)?;
+        if report.is_none() && known.board.full_time.is_some() {
+            return Err(Refusal::ScoreConflict);
         }
-        if changes.iter().any(|(_, id, _)| self.markets[id].reached.is_some()) {
+        let (before, board) = (known.board.live.unwrap_or_default(), known.board.with(report.unwrap_or_default())?);
+        let ruled = self.ruled_markets(event);
+        let unruled = markets.iter().filter(|id| report.is_none() && !ruled.contains(id) && !self.has_result(**id));
+        let (mut changes, mut repeats) = (Vec::from_iter(unruled.map(|id| (*id, MarketResult::Void))), Vec::new());
+        for (id, rule, _) in
+            known.markets.iter().filter(|(id, ..)| self.follows_score(*id) && !self.markets[id].finalised)
+        {
+            let market = &self.markets[id];
+            let result =
+                if report.is_some() { known.result(board, rule, market) } else { Some(known.abandoned(rule, market)) };
+            let Some(result) = result.filter(|result| market.result.as_ref() != Some(result)) else { continue };
+            let (has_half, has_end) =
+                report.map_or((true, true), |report| (report.half_time.is_some(), report.full_time.is_some()));
+            let (has_last, has_any) = match rule.kind {
+                RuleKind::HalfTime => (has_half, has_half),
+                RuleKind::HalfTimeFullTime => (has_end, has_half || has_end),
+                _ => (has_end, has_end),
+            };
+            match &market.rest {
+                Some(rest) if rest.result == result => repeats.extend(has_last.then_some(*id)),
+                Some(_) if !has_any => {}
+                _ => changes.push((*id, result)),
+            }
+        }
+        if changes.iter().any(|(id, _)| self.markets[id].reached.is_some()) {
             return Err(Refusal::Busy);
         }
-        for (at, id, result) in changes {
-            self.impose(id, &result);
-            known.markets[at].2 += 1;
+        changes.into_iter().for_each(|(id, result)| self.impose(id, &result, true));
+        if self.rest_s.is_none() {
+            repeats.into_iter().for_each(|id| self.end_rest(id));
         }
         let is_new_half = board.half_time != known.board.half_time;
         let halved = known.markets.iter().find(|(_, rule, _)| is_new_half && rule.kind == RuleKind::HalfTimeFullTime);
         let halved = halved.map(|(id, ..)| *id);
-        self.matches.insert(event, Match { board, ..known });
+        self.matches.entry(event).and_modify(|known| known.board = board);
         for &id in markets {
             if board.live.unwrap_or_default() != before || halved == Some(id) {
                 let _ = self.halt(id).and_then(|_| self.live(id, |market| Ok(market.cancel_lapsing())));
+                if self.format >= MONEY_SAFEGUARDS {
+                    self.end_prices(id);
+                }
             } else if self.may_open(id).is_err() {
                 let _ = self.halt(id);
             }

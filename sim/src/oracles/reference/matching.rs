@@ -139,9 +139,9 @@ impl Market {
         Ok(())
     }
 
-    /// Whoever has nothing here needs a penny of his wallet, whatever the risk.
-    pub fn entrance(&self, account: AccountId) -> i64 {
-        i64::from(self.stake(account).is_none())
+    /// The margin for an order. An account that has nothing here needs a penny of its wallet, whatever the risk.
+    pub fn margin_for(&self, account: AccountId, exposure: i64) -> i64 {
+        exposure.max(i64::from(self.stake(account).is_none())) + self.kept_of(account).unwrap_or(0)
     }
 
     /// Checks the caps and the funds for `size` more stake and an exposure of `after`, and books the money.
@@ -159,7 +159,7 @@ impl Market {
                 return Err(No::Refused(Refusal::EventCap));
             }
         }
-        let short = after.max(self.entrance(account)) - margin - with.money;
+        let short = self.margin_for(account, after) - margin - with.money;
         if short > 0 {
             return Err(No::Short(short));
         }
@@ -200,7 +200,7 @@ impl Market {
         }
         self.takes_orders().and_then(|()| self.check_terms(order)).ok()?;
         let more = (order.runner, order.side, order.size.0, order.price, order.persistence);
-        let after = self.exposure_with(order.account, &[more], None).max(self.entrance(order.account));
+        let after = self.margin_for(order.account, self.exposure_with(order.account, &[more], None));
         Some(after - self.margin(order.account) - money).filter(|short| *short > 0)
     }
 
@@ -385,10 +385,8 @@ impl Market {
 
     /// Takes an account's margin down to its exposure; what is released.
     pub fn release(&mut self, account: AccountId) -> i64 {
-        if self.stake(account).is_none() || self.holds.contains_key(&account) {
-            return 0;
-        }
-        let exposure = self.exposure_with(account, &[], None);
+        let Some(kept) = self.stake(account).and(self.kept_of(account)) else { return 0 };
+        let exposure = self.exposure_with(account, &[], None) + kept;
         let stake = self.stake_mut(account);
         let excess = (stake.margin - exposure).max(0);
         stake.margin -= excess;

@@ -167,8 +167,9 @@ impl Cell {
                 Ok(market.margin(key.account) + short)
             }
         };
-        let least = market.entrance(key.account);
-        Needed::Funds(Minor(after.map_or(0, |after| (after.max(least) - market.margin(key.account)).max(0))))
+        Needed::Funds(Minor(
+            after.map_or(0, |after| (market.margin_for(key.account, after) - market.margin(key.account)).max(0)),
+        ))
     }
 
     pub(super) fn execute(&mut self, instruction: &Instruction, admission: &Admission) -> Result<Verdict, Refusal> {
@@ -419,8 +420,8 @@ impl Cell {
         let at = market.own_open(account, order)?;
         market.allows(persistence)?;
         let (runner, side, size, price, _) = market.orders[at].unmatched();
-        if market.exposure_with(account, &[(runner, side, size, price, persistence)], Some(at)) > market.margin(account)
-        {
+        let after = market.exposure_with(account, &[(runner, side, size, price, persistence)], Some(at));
+        if market.margin_for(account, after) > market.margin(account) {
             return Err(Refusal::PersistenceNotAllowed);
         }
         market.orders[at].persistence = persistence;

@@ -47,7 +47,11 @@ impl Cell {
     pub(super) fn inherit_news(&mut self, id: MarketId) {
         let (new, mut news) = (&self.markets[&id], Vec::new());
         for earlier in self.events[&new.definition.event].iter().map(|other| &self.markets[other]) {
-            let has_winners = matches!(earlier.result, Some(MarketResult::Fractions(_)));
+            let has_winners = earlier
+                .result
+                .iter()
+                .chain(earlier.rest.iter().map(|rest| &rest.result))
+                .any(|result| *result != MarketResult::Void);
             for runner in new.live.iter().filter(|runner| new.still_shares(earlier, **runner)) {
                 news.extend((!earlier.live.contains(runner)).then_some(Some(*runner)));
                 news.extend(

@@ -21,8 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::domain::{
     command::Verdict,
     sportsbook::{
-        BookCommand, BookMessage, Exposure, HouseTerms, LegQuestion, LegRisk, LegTerms, Outcome, Race, Reservation,
-        Ticket, TicketId,
+        BookCommand, BookMessage, Exposure, FeedOdds, HouseTerms, LegQuestion, LegRisk, LegTerms, Outcome, Race,
+        Reservation, Ticket, TicketId,
     },
     types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
 };
@@ -175,7 +175,14 @@ impl Cell {
                 }
             }
             BookCommand::SetOffer { market, offer } => self.set_offer(*market, offer.as_ref())?,
-            BookCommand::SetOdds { market, odds } => self.set_odds(*market, odds)?,
+            BookCommand::SetOdds { market, odds } => self.set_odds(None, &[(*market, odds.clone())])?,
+            BookCommand::SetMatchOdds { .. } if self.format < super::cell::MONEY_SAFEGUARDS => {
+                return Err(Refusal::WrongState);
+            }
+            BookCommand::SetMatchOdds { odds, .. } if FeedOdds::validate_all(odds).is_err() => {
+                return Err(Refusal::InvalidOdds);
+            }
+            BookCommand::SetMatchOdds { event, odds } => self.set_odds(Some(*event), odds)?,
         }
         Ok(Verdict::Done)
     }

@@ -1,9 +1,14 @@
 //! Voids or reprices the legs of an accepted ticket. The usual review then pays or collects the difference.
 
+use std::collections::BTreeSet;
+
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    oversight::corrections::Impact,
-    sportsbook::{TicketId, tickets::LiveTicket},
+    oversight::corrections::{Impact, SpanLegs},
+    sportsbook::{
+        Ticket, TicketId,
+        tickets::{LiveTicket, Watch},
+    },
     types::{Minor, Refusal},
 };
 
@@ -39,6 +44,21 @@ impl Cell {
             return Err(Refusal::ReturnLimit);
         }
         Ok(live)
+    }
+
+    /// The tickets that have such legs, as they are once those are void.
+    pub(in crate::domain::cell) fn tickets_without(&self, legs: &SpanLegs) -> impl Iterator<Item = LiveTicket> {
+        let (tickets, (from, to)) = (&self.sportsbook.tickets, legs.span);
+        let watches = legs.markets.iter().filter_map(|market| tickets.watches.get(market));
+        let ids = BTreeSet::from_iter(watches.flat_map(Watch::tickets));
+        ids.into_iter().filter_map(|id| tickets.live.get(&id)).filter_map(move |live| {
+            let Ticket { account, placed, .. } = live.ticket;
+            let named = live.ticket.legs.iter().enumerate().filter(|(_, leg)| legs.markets.contains(&leg.market));
+            let void_legs = named.fold(live.void_legs, |bits, (at, _)| bits | 1 << at);
+            let is_chosen = (from..=to).contains(&placed) && legs.account.is_none_or(|own| own == account);
+            (is_chosen && live.is_accepted() && void_legs != live.void_legs)
+                .then(|| LiveTicket { void_legs, ..live.clone() })
+        })
     }
 
     /// Such a ticket must not become final, although its markets in other cells can.

@@ -1,34 +1,45 @@
 //! The market's side of the sportsbook: offers, odds and outcomes.
 
+use std::sync::Arc;
+
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
     format,
     market::Market,
     sportsbook::{BookMessage, FeedOdds, OddsSource, Offer, listing::Listing, standard_terms},
-    types::{MarketId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
+    types::{EventId, MarketId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
 };
 
 impl Cell {
+    pub(super) fn check_offer(&self, id: MarketId, offer: &Offer) -> Result<(), Refusal> {
+        let market = self.unsettled_market(id)?;
+        offer.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        if let OddsSource::Derived(derivation) = &offer.source {
+            require_runners(market, &derivation.ceilings)?;
+        }
+        let is_race = market.definition().winners == 1 && market.definition().complete;
+        let has_places = is_race && self.format >= format::BOOK_SAFEGUARDS;
+        if let Some(terms) = offer.each_way.filter(|terms| !(terms.is_standard() && has_places)) {
+            let fits = |place: &Market| {
+                let (win, place) = (market.definition(), place.definition());
+                place.event == win.event && place.winners > win.winners && !win.has_lines()
+            };
+            self.market(terms.place_market).filter(|place| fits(place)).ok_or(Refusal::InvalidPlaceMarket)?;
+        }
+        Ok(())
+    }
+
     pub(super) fn set_offer(&mut self, id: MarketId, offer: Option<Offer>) -> Result<(), Refusal> {
         let market = self.unsettled_market(id)?;
-        if let Some(offer) = &offer {
-            offer.validate().map_err(|_| Refusal::InvalidDefinition)?;
-            if let OddsSource::Derived(derivation) = &offer.source {
-                require_runners(market, &derivation.ceilings)?;
-            }
-            let is_race = market.definition().winners == 1 && market.definition().complete;
-            let has_places = is_race && self.format >= format::BOOK_SAFEGUARDS;
-            if let Some(terms) = offer.each_way.filter(|terms| !(terms.is_standard() && has_places)) {
-                let fits = |place: &Market| {
-                    let (win, place) = (market.definition(), place.definition());
-                    place.event == win.event && place.winners > win.winners && !win.has_lines()
-                };
-                self.market(terms.place_market).filter(|place| fits(place)).ok_or(Refusal::InvalidPlaceMarket)?;
-            }
-        }
+        offer.iter().try_for_each(|offer| self.check_offer(id, offer))?;
         let epoch = (self.format >= format::BOOK_SAFEGUARDS).then_some(market.trading_epoch());
+        let is_raised =
+            offer.as_ref().is_some_and(|new| self.offer_in(id).is_none_or(|old| new.raises_a_limit_of(old)));
+        let ends_feed = is_raised && self.format >= format::BOUNDED_ACTS;
         let listing = self.listing_mut(id);
         listing.supplement.ceilings_epoch = epoch.unwrap_or_default();
+        // The approver of a limit does not see the prices that were given under a smaller one.
+        listing.feed.take_if(|_| ends_feed);
         // Prices from before a pause or another source must not come back.
         if offer.as_ref().is_none_or(|offer| offer.source != OddsSource::Feed) {
             listing.feed.iter_mut().for_each(|feed| feed.prices.clear());
@@ -37,7 +48,12 @@ impl Cell {
         Ok(())
     }
 
-    pub(super) fn set_odds(&mut self, id: MarketId, odds: FeedOdds) -> Result<(), Refusal> {
+    pub(in crate::domain::cell) fn offer_in(&self, id: MarketId) -> Option<&Offer> {
+        self.sportsbook.listings.get(&id)?.offer.as_ref()
+    }
+
+    /// Whether the odds would replace the market's, or be ignored.
+    pub(super) fn are_newer(&self, id: MarketId, odds: &FeedOdds) -> Result<bool, Refusal> {
         let market = self.unsettled_market(id)?;
         let has_feed =
             |listing: &&Listing| listing.offer.as_ref().is_some_and(|offer| offer.source == OddsSource::Feed);
@@ -47,10 +63,26 @@ impl Cell {
         if odds.epoch != market.epoch() {
             return Err(Refusal::MarketChanged);
         }
-        if listing.current_feed(market).is_none_or(|latest| odds.sequence > latest.sequence) {
+        Ok(listing.current_feed(market).is_none_or(|latest| odds.sequence > latest.sequence))
+    }
+
+    pub(super) fn set_odds(&mut self, id: MarketId, odds: FeedOdds) -> Result<(), Refusal> {
+        if self.are_newer(id, &odds)? {
             self.listing_mut(id).feed = Some(odds);
         }
         Ok(())
+    }
+
+    pub(super) fn set_match_odds(&mut self, event: EventId, odds: Vec<(MarketId, FeedOdds)>) -> Result<(), Refusal> {
+        if self.format < format::CONSISTENT_PRICES {
+            return Err(Refusal::WrongState);
+        }
+        FeedOdds::validate_all(&odds).map_err(|_| Refusal::InvalidOdds)?;
+        for (id, odds) in &odds {
+            self.market(*id).filter(|market| market.definition().event == event).ok_or(Refusal::UnknownMarket)?;
+            self.are_newer(*id, odds)?;
+        }
+        odds.into_iter().try_for_each(|(id, odds)| self.set_odds(id, odds))
     }
 
     /// Migrates the offers to [`format::BOOK_SAFEGUARDS`]: their ceilings last for the present epoch.
@@ -109,6 +141,7 @@ impl Cell {
         let subscribers = listing.subscribers.clone();
         if outcome.is_final {
             self.sportsbook.listings.remove(&id);
+            Arc::make_mut(&mut self.ticket_stakes).remove(&id);
         } else {
             let listing = self.listing_mut(id);
             if outcome.result.is_some() {

@@ -80,6 +80,7 @@ impl Cell {
         (live.ticket.status, live.related) = (TicketStatus::Open, Vec::new());
         self.head.deadlines.clear(live.good_until.saturating_add(1), Deadline::Ticket(id));
         let ticket = live.ticket.clone();
+        self.report_stake(ctx, &ticket);
         self.record_ticket(ctx.stamp, ticket);
         // An outcome may have come while the ticket waited.
         self.review_tickets(ctx, &[id]);

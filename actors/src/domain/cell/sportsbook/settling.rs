@@ -5,6 +5,7 @@ use crate::domain::{
     archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
     command::{CreditKind, CreditLine},
+    format,
     money::ledger::Account,
     ordering::deadlines::Deadline,
     sportsbook::{Exposure, Leg, Outcome, Race, TicketId, TicketStatus, tickets::LiveTicket},
@@ -87,11 +88,12 @@ impl Cell {
         ctx.post(ticket.stake_account(), Account::Book, ticket.stake);
         self.pay_ticket(ctx, ticket, Account::Book, LineKind::Settle, due);
         self.sportsbook.house.totals.result += i128::from((ticket.stake - due).0);
+        let void = if self.format >= format::PLAYED_STAKES { ticket.void_stake().min(due) } else { Minor::ZERO };
         let line = CreditLine {
             account: ticket.account,
-            amount: due,
+            amount: due - void,
             kind: CreditKind::Settlement,
-            left_market: ticket.stake,
+            left_market: ticket.stake - void,
         };
         self.count_credit(ctx.stamp, &line);
         (ticket.status, ticket.paid, ticket.settled) = (TicketStatus::Settled, due, Some(ctx.stamp));

@@ -123,7 +123,7 @@ proptest! {
             // A market is uncovered when it is deserialised.
             let mut copy: Market = postcard::from_bytes(&postcard::to_vec(&harness.market).unwrap()).unwrap();
             prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
-            copy.restore_supplement(harness.market.saved_supplement().clone());
+            copy.supplement = harness.market.supplement.clone();
             copy.set_non_runners(NonRunners::Covered);
             prop_assert_eq!(&copy, &harness.market);
         }

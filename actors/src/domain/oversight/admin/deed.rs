@@ -6,6 +6,7 @@ use super::{AdminCommand, PAYOUT_REST_S, Policy, Safeguards, StaffId};
 use crate::domain::{
     command::Command,
     format,
+    listing::catalogue::MarketUpdate,
     matches::{MatchAction, MatchCall},
     money::{
         decimals::Decimals,
@@ -55,6 +56,7 @@ impl Deed {
             ..Self::new(action).about(Holder::Account(*account)).under(reference)
         };
         let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
+        let is_detailed = format >= format::BOUNDED_ACTS;
         Some(match command {
             Command::CreateAccount { account, .. } => Self::new("create_account").about(Holder::Account(*account)),
             Command::Deposit { account, amount, reference } => wallet("deposit", account, Some(*amount), reference),
@@ -69,9 +71,12 @@ impl Deed {
                 Self::new("create_market").under(reference).with(format!("event {}", definition.event))
             }
             Command::PutEvent { event, reference } => {
-                Self::new("put_event").under(reference).with(format!("event {}", event.event))
+                let name = if is_detailed { format!(": {}", event.name) } else { String::new() };
+                Self::new("put_event").under(reference).with(format!("event {}{name}", event.event))
             }
-            Command::UpdateMarket { market, reference, .. } => on("update_market", market).under(reference),
+            Command::UpdateMarket { market, update, reference } => on("update_market", market)
+                .under(reference)
+                .with(if is_detailed { describe_update(update) } else { String::new() }),
             Command::SetDelayRules { market, rules } => on("set_delay_rules", market)
                 .with(format!("firm: {}, fill-or-kill in play: {}", rules.firm, rules.fill_or_kill)),
             Command::Open { market } => on("open", market),
@@ -96,7 +101,7 @@ impl Deed {
             Command::Admin(command) => Self::of_admin(command, money),
             Command::Payment(command) => Self::of_payment(command)?,
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
-            Command::Sportsbook(command) => Self::of_sportsbook(command, money)?,
+            Command::Sportsbook(command) => Self::of_sportsbook(command, money, is_detailed)?,
             Command::Fund(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -113,6 +118,8 @@ impl Deed {
             | Command::OpenLog { .. }
             | Command::Login(_)
             | Command::By(_)
+            | Command::Resting { .. }
+            | Command::Tested { .. }
             | Command::OpenCase { .. }
             | Command::Decide(_) => return None,
         })
@@ -130,6 +137,10 @@ impl Deed {
                 let account = account.map(|account| format!("account {account}"));
                 let span = span.map(|(from, to)| format!("matched from {from} to {to}"));
                 ("void_bets", Vec::from_iter([orders, account, span].into_iter().flatten()).join(", "))
+            }
+            Fix::VoidSpan { event, account, span: (from, to) } => {
+                let account = account.map(|account| format!(", account {account}")).unwrap_or_default();
+                ("void_span", format!("event {event}{account}, bets and tickets from {from} to {to}"))
             }
             Fix::Factor { runner, factor, .. } => {
                 ("correct_factor", format!("runner {runner}, factor {}", percent(factor)))
@@ -166,6 +177,8 @@ impl Deed {
             }
             MatchAction::Score { report, .. } => ("score", format!(": {report}")),
             MatchAction::Void { .. } => ("void_event", String::new()),
+            MatchAction::Abandon { .. } => ("abandon", String::new()),
+            MatchAction::Rename { home, away, .. } => ("set_teams", format!(": {home} v {away}")),
         };
         Self { reference: call.reference().cloned(), ..Self::new(action) }.with(format!("event {}{detail}", call.event))
     }
@@ -190,6 +203,7 @@ impl Deed {
             }
             AdminCommand::Claim(_) | AdminCommand::Allow(..) => Self::new("count"),
             AdminCommand::DismissNews { market } => Self { market: Some(*market), ..Self::new("dismiss_news") },
+            AdminCommand::ConfirmResult { market } => Self { market: Some(*market), ..Self::new("confirm_result") },
             AdminCommand::DismissLostWithdrawal { account, reference } => {
                 Self::new("dismiss_lost_withdrawal").about(Holder::Account(*account)).with(reference.to_string())
             }
@@ -231,7 +245,7 @@ impl Deed {
         ))
     }
 
-    fn of_sportsbook(command: &BookCommand, money: fn(&Minor) -> String) -> Option<Self> {
+    fn of_sportsbook(command: &BookCommand, money: fn(&Minor) -> String, is_detailed: bool) -> Option<Self> {
         let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
         Some(match command {
             BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => return None,
@@ -242,14 +256,21 @@ impl Deed {
             }
             BookCommand::SetOffer { market, offer: None } => on("end_offer", market),
             BookCommand::SetOffer { market, offer: Some(offer) } => {
-                let source = if offer.source == OddsSource::Feed { "a feed" } else { "the book" };
+                let source = match &offer.source {
+                    OddsSource::Feed => "a feed".into(),
+                    OddsSource::Derived(derived) if is_detailed => {
+                        format!("the book, up to {}", describe_prices(&derived.ceilings))
+                    }
+                    OddsSource::Derived(_) => "the book".into(),
+                };
                 let (singles, multiples) = (money(&offer.singles_limit), money(&offer.multiples_limit));
                 on("set_offer", market).with(format!("odds from {source}, limits {singles} and {multiples}"))
             }
-            BookCommand::SetOdds { market, odds } => {
-                let prices =
-                    odds.prices.iter().map(|(runner, price)| format!("{runner}: {}", Decimals::TWO.format(*price)));
-                on("set_odds", market).with(prices.collect::<Vec<_>>().join(", "))
+            BookCommand::SetOdds { market, odds } => on("set_odds", market).with(describe_prices(&odds.prices)),
+            BookCommand::SetMatchOdds { event, odds } => {
+                let markets =
+                    odds.iter().map(|(market, odds)| format!("; market {market}, {}", describe_prices(&odds.prices)));
+                Self::new("set_match_odds").with(format!("event {event}{}", String::from_iter(markets)))
             }
         })
     }
@@ -347,6 +368,20 @@ impl Deed {
         let reference = self.reference.as_ref()?;
         Some(self.account.map_or_else(|| Key::operator(reference), |account| Key::wallet(account, reference)))
     }
+}
+
+fn describe_prices(prices: &[(RunnerId, u32)]) -> String {
+    Vec::from_iter(prices.iter().map(|(runner, price)| format!("{runner}: {}", Decimals::TWO.format(*price))))
+        .join(", ")
+}
+
+fn describe_update(MarketUpdate { name, event_name, runner_names, start, .. }: &MarketUpdate) -> String {
+    let names = [("name", name), ("event", event_name)]
+        .into_iter()
+        .filter_map(|(what, new)| Some(format!("{what}: {}", new.as_ref()?)));
+    let runners = runner_names.iter().map(|(runner, name)| format!("runner {runner}: {name}"));
+    let start = start.map(|start| start.map_or_else(|| "no start".into(), |start| format!("start {start}")));
+    Vec::from_iter(names.chain(runners).chain(start)).join(", ")
 }
 
 fn describe(result: &MarketResult) -> String {

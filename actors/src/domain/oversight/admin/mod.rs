@@ -20,6 +20,8 @@ mod solo;
 mod staff;
 mod state;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
@@ -36,9 +38,10 @@ pub use self::{
 pub(in crate::domain) use self::{safeguards::Tallies, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
-    corrections::{Corrected, Correction, CorrectionId, Debt, Preview},
+    corrections::{Aftermath, Corrected, Correction, CorrectionId, Debt, Preview, SpanLegs, VoidedTicket},
     login::{Digest, Grant, Holder, UserName},
     person::{Gates, Identity},
+    results::{PendingResult, WrongResult},
 };
 use crate::domain::{
     command::Command,
@@ -148,6 +151,10 @@ pub enum AdminCommand {
         account: AccountId,
         reference: Reference,
     },
+    /// Pays the result that rests in the market. It needs the operator, or another person than the one who gave it.
+    ConfirmResult {
+        market: MarketId,
+    },
 }
 
 impl AdminCommand {
@@ -156,7 +163,7 @@ impl AdminCommand {
             Self::Reset { holder, .. } => holder.cell(cells),
             Self::ReopenLog { cell, .. } | Self::FeedHeartbeat { cell, .. } => *cell,
             Self::Allow(claim, _) => claim.cell,
-            Self::DismissNews { market } => CellId(market.cell().unwrap_or(u16::MAX)),
+            Self::DismissNews { market } | Self::ConfirmResult { market } => CellId(market.cell().unwrap_or(u16::MAX)),
             Self::SetStanding { account, .. }
             | Self::ReleaseHold { account }
             | Self::SetIdentity { account, .. }
@@ -188,7 +195,7 @@ impl AdminCommand {
             | Self::AddCountedKey(..)
             | Self::SetRules(..)
             | Self::SetPolicy(_) => Some(Role::Admin),
-            Self::FeedHeartbeat { .. } | Self::DismissNews { .. } => Some(Role::Trader),
+            Self::FeedHeartbeat { .. } | Self::DismissNews { .. } | Self::ConfirmResult { .. } => Some(Role::Trader),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
             Self::SetStanding { .. }
             | Self::ReleaseHold { .. }
@@ -209,6 +216,7 @@ impl AdminCommand {
             Self::SetRules(..) | Self::AddCountedKey(..) | Self::Claim(_) | Self::Allow(..) => format::STAFF_SAFEGUARDS,
             Self::DismissNews { .. } => format::KNOWN_OUTCOMES,
             Self::DismissLostWithdrawal { .. } => format::PAID_ONCE,
+            Self::ConfirmResult { .. } => format::RESULTS_REST,
             _ => format::ADMIN,
         }
     }
@@ -287,6 +295,13 @@ pub enum AdminQuery {
     Rules,
     KeyThresholds,
     LostWithdrawals,
+    /// Those of all markets, or of one.
+    PendingResults(Option<MarketId>),
+    WrongResults,
+    /// With the accounts that the correction would leave in debt.
+    Aftermath(Box<Correction>, BTreeSet<AccountId>),
+    /// The cell's tickets that have such legs.
+    VoidedTickets(SpanLegs),
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -325,6 +340,11 @@ pub enum AdminOutcome {
     Allowance(Allowance),
     KeyThresholds(Vec<(StaffId, Minor)>),
     LostWithdrawals(Vec<(AccountId, Reference, Minor)>),
+    PendingResults(Vec<PendingResult>),
+    WrongResults(Vec<WrongResult>),
+    Aftermath(Aftermath),
+    /// The first of them, and the number of the others.
+    VoidedTickets(Vec<VoidedTicket>, u64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

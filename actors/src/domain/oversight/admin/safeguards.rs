@@ -48,22 +48,26 @@ pub struct Allowance {
     pub elsewhere: Minor,
     /// A service key's own threshold.
     pub threshold: Option<Minor>,
+    /// The number of claims that the home cell had stored.
+    pub claims: u64,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::domain) struct Tallies {
-    /// This and the next two are kept in the home cell only.
+    /// This and the next three are kept in the home cell only.
     reported: BTreeMap<CellId, SoloTotals>,
     claims: Vec<(Stamp, Claim)>,
+    count: u64,
     /// A key from an older format has no entry, and its acts add up within each cell. `None` takes the policy's thresholds.
     pub key_thresholds: BTreeMap<StaffId, Option<Minor>>,
-    allowances: BTreeMap<(StaffId, u64), (Stamp, Allowance)>,
+    allowances: BTreeMap<(StaffId, u64), (Stamp, Movement, Allowance)>,
 }
 
 impl Tallies {
     pub fn claim(&mut self, now: Stamp, claim: Claim) {
         self.end_claim(now, &claim);
         self.claims.push((now, claim));
+        self.count += 1;
     }
 
     /// Counts `claim.amount`, which is zero if the act has not run.
@@ -88,15 +92,20 @@ impl Tallies {
             live.filter(|other| other.staff == staff && other.cell != cell && movement.adds_to(other.movement));
         let amounts =
             reported.map(|(_, totals)| totals.before(now, staff, movement)).chain(claimed.map(|claim| claim.amount));
-        Allowance { elsewhere: amounts.sum(), threshold: threshold.flatten() }
+        Allowance { elsewhere: amounts.sum(), threshold: threshold.flatten(), claims: self.count }
     }
 
-    pub fn allow(&mut self, now: Stamp, staff: StaffId, act: u64, allowance: Allowance) {
-        self.allowances.retain(|_, (at, _)| now < at.saturating_add(CLAIM_MS));
-        self.allowances.insert((staff, act), (now, allowance));
+    pub fn allow(&mut self, now: Stamp, claim: Claim, allowance: Allowance) {
+        self.allowances.retain(|_, (at, ..)| now < at.saturating_add(CLAIM_MS));
+        self.allowances.insert((claim.staff, claim.act), (now, claim.movement, allowance));
     }
 
+    /// A later act may overtake this one in its cell, so what that act has learnt of the other cells counts here too.
     pub fn allowance(&self, staff: StaffId, act: u64) -> Option<Allowance> {
-        self.allowances.get(&(staff, act)).map(|(_, allowance)| *allowance)
+        let &(_, movement, own) = self.allowances.get(&(staff, act))?;
+        let others = self.allowances.range((staff, 0)..=(staff, u64::MAX)).map(|(_, other)| other);
+        let later = others
+            .filter(|(_, kind, other)| other.claims >= own.claims && (*kind == movement || movement.adds_to(*kind)));
+        Some(Allowance { elsewhere: later.map(|(.., other)| other.elsewhere).max()?, ..own })
     }
 }

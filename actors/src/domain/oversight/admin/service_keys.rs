@@ -40,7 +40,7 @@ impl Actor {
     }
 
     /// Whether an approval by this actor would be no second pair of eyes on what `proposer` has asked for.
-    pub(in crate::domain) fn stands_behind(self, proposer: Self) -> bool {
+    pub fn stands_behind(self, proposer: Self) -> bool {
         self == proposer || proposer.service_key().and_then(StaffId::maker) == Some(self)
     }
 }

@@ -58,10 +58,13 @@ pub enum Role {
     Risk,
     Auditor,
     Admin,
+    /// Sends the sportsbook's prices. A person who is a trader can too.
+    Odds,
 }
 
 impl Role {
-    pub const ALL: [Self; 6] = [Self::Trader, Self::Payments, Self::Support, Self::Risk, Self::Auditor, Self::Admin];
+    pub const ALL: [Self; 7] =
+        [Self::Trader, Self::Payments, Self::Support, Self::Risk, Self::Auditor, Self::Admin, Self::Odds];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -71,6 +74,7 @@ impl Role {
             Self::Risk => "risk",
             Self::Auditor => "auditor",
             Self::Admin => "admin",
+            Self::Odds => "odds",
         }
     }
 }
@@ -101,6 +105,11 @@ impl Roles {
     #[must_use]
     pub fn common(self, other: Self) -> Self {
         Self(self.0 & other.0)
+    }
+
+    /// The roles that a holder from before [`BOUNDED_ACTS`](crate::domain::format::BOUNDED_ACTS) has since.
+    pub(in crate::domain) fn upgraded(self, holder: StaffId) -> Self {
+        if holder.maker().is_some() && self.has(Role::Trader) { Self(self.0 | Self::of(&[Role::Odds]).0) } else { self }
     }
 
     pub fn list(self) -> Vec<Role> {

@@ -61,6 +61,11 @@ impl AdminState {
         if self.policy.rest_s == 0 && self.safeguards.rests_payouts { PAYOUT_REST_S } else { self.policy.rest_s }
     }
 
+    /// Migrates the service keys, so that those that could send prices still can.
+    pub fn grant_odds(&mut self) {
+        Arc::make_mut(&mut self.staff).iter_mut().for_each(|(id, holder)| holder.roles = holder.roles.upgraded(*id));
+    }
+
     pub fn held_until(&self, account: AccountId) -> Stamp {
         self.accounts.get(&account).map_or(0, |restrictions| restrictions.held_until)
     }

@@ -65,12 +65,12 @@ fn runners_must_be_pairs_of_one_kind() {
 #[test]
 fn fractions_are_a_result_only_if_a_score_gives_them() {
     let definition = market(LineKind::Handicap, -4..=-2);
-    let mut fractions = definition.line_fractions(&MarketResult::Score(Score { home: 2, away: 1 })).unwrap();
+    let mut fractions = definition.line_fractions(&MarketResult::Score(Score { home: 2, away: 1 }), false).unwrap();
     let stored = Some(fractions.clone());
     fractions.reverse();
-    assert_eq!(definition.line_fractions(&MarketResult::Fractions(fractions.clone())), stored);
+    assert_eq!(definition.line_fractions(&MarketResult::Fractions(fractions.clone()), false), stored);
     fractions[0].1.numerator = 1;
-    assert_eq!(definition.line_fractions(&MarketResult::Fractions(fractions)), None);
+    assert_eq!(definition.line_fractions(&MarketResult::Fractions(fractions), false), None);
 }
 
 proptest! {

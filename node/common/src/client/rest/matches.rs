@@ -9,7 +9,7 @@ use stakehold_actors::{
 use super::{ClientError, Outgoing, post, read, send};
 use crate::protocol::json::{Empty, markets, matches};
 
-pub(super) fn outgoing(MatchCall { event, action }: MatchCall) -> Outgoing {
+pub(super) fn outgoing(MatchCall { event, action }: MatchCall, confirmed: bool) -> Outgoing {
     let path = |verb| format!("/v1/matches/{event}{verb}");
     match action {
         MatchAction::Create(fixture) => send(Method::PUT, path(""), &matches::PutMatch::from(*fixture), view),
@@ -20,7 +20,13 @@ pub(super) fn outgoing(MatchCall { event, action }: MatchCall) -> Outgoing {
             post(path("/postpone"), &matches::Postpone { start, reference: Some(reference) }, view)
         }
         MatchAction::Score { report, reference } => {
-            post(path("/score"), &matches::ReportScore::new(report, reference), view)
+            post(path("/score"), &matches::ReportScore::new(report, confirmed, reference), view)
+        }
+        MatchAction::Abandon { reference } => {
+            post(path("/abandon"), &matches::Abandon { confirmed, reference: Some(reference) }, view)
+        }
+        MatchAction::Rename { home, away, reference } => {
+            post(path("/teams"), &matches::SetTeams { home, away, reference: Some(reference) }, view)
         }
         MatchAction::Void { reference } => {
             post(path("/void"), &markets::OnlyReference { reference: Some(reference) }, view)

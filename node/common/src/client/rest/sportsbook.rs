@@ -12,7 +12,9 @@ use stakehold_actors::{
 use super::{ClientError, Outgoing, Url, failure, get, post, read, send};
 use crate::protocol::json::{
     ErrorBody, all,
-    sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, Sportsbook, SportsbookTerms},
+    sportsbook::{
+        AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetMatchOdds, SetOdds, Sportsbook, SportsbookTerms,
+    },
     tickets::{PlaceTicket, Ticket, Tickets},
 };
 
@@ -47,12 +49,17 @@ pub(super) fn outgoing(request: BookRequest) -> Outgoing {
             send(Method::PUT, "/v1/sportsbook".into(), &SportsbookTerms::from(terms), house)
         }
         BookRequest::AllOdds { after, limit } => {
-            Url::new("/v1/sportsbook/odds").each("after", after).with("limit", limit).get(|bytes| {
-                let AllOdds { markets, next } = read(bytes)?;
-                Ok(BookResponse::AllOdds(Paged { items: all(markets), next }).into())
-            })
+            Url::new("/v1/sportsbook/odds").each("after", after).with("limit", limit).get(all_odds)
+        }
+        BookRequest::SetMatchOdds { event, odds } => {
+            send(Method::PUT, format!("/v1/matches/{event}/odds"), &SetMatchOdds { markets: all(odds) }, all_odds)
         }
     }
+}
+
+fn all_odds(bytes: &[u8]) -> Result<Response, ClientError> {
+    let AllOdds { markets, next } = read(bytes)?;
+    Ok(BookResponse::AllOdds(Paged { items: all(markets), next }).into())
 }
 
 /// A ticket's refusal has an error status over HTTP, but is a [`BookResponse`]. The exceptions are not verdicts.

@@ -148,6 +148,9 @@ pub struct Approval {
     pub status: ActStatus,
     pub refusal: Option<String>,
     pub decider: Option<ActActor>,
+    /// Whether it waits, and the caller may approve it.
+    #[serde(default)]
+    pub can_approve: bool,
     /// If it is a correction: the body with which to preview it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correction: Option<super::corrections::Correction>,
@@ -170,6 +173,7 @@ impl From<admin::Approval> for Approval {
             status,
             refusal,
             decider: approval.decider.map(Into::into),
+            can_approve: false,
         }
     }
 }
@@ -180,4 +184,26 @@ pub struct Approvals {
     pub approvals: Vec<Approval>,
     /// False if a cell did not answer.
     pub complete: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ApproveAll {
+    /// They run in this order, each by itself.
+    #[schema(min_items = 1, max_items = 200)]
+    pub approvals: Vec<u64>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct ApprovedAll {
+    pub approvals: Vec<Approval>,
+    /// Those that got an error instead of a decision.
+    pub failed: Vec<FailedApproval>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FailedApproval {
+    pub approval: u64,
+    pub code: String,
+    pub message: String,
 }

@@ -289,6 +289,9 @@ pub struct Market {
     /// 0 until settled; rises with every resettlement.
     pub settlement: u32,
     pub result: Option<ResultView>,
+    /// While a result rests, the market is suspended and has no `result`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending_result: Option<super::results::PendingResult>,
     pub finalised: bool,
     /// Rises with every change of the market's definition or status. An order can require it as `market_version`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -383,6 +386,7 @@ impl From<MarketView> for Market {
             epoch: view.epoch,
             settlement: view.settlement,
             result: view.result.map(Into::into),
+            pending_result: None,
             finalised: view.finalised,
             version: None,
             sequence: None,

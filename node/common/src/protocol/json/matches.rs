@@ -49,6 +49,7 @@ pub struct NewMatchMarket {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<f64>)]
     pub lines: Vec<Line>,
+    /// Has no effect, because the rule names the market.
     pub name: Option<String>,
     /// Defaults to 5.
     pub bet_delay_s: Option<u16>,
@@ -127,6 +128,31 @@ pub struct ReportScore {
     pub half_time: Option<Goals>,
     /// Final for the match, likewise.
     pub full_time: Option<Goals>,
+    /// Pays at once, without the rest. Only the operator's token may say so.
+    #[serde(default, skip_serializing_if = "super::is_default")]
+    pub confirmed: bool,
+    #[schema(value_type = Option<named::Reference>)]
+    pub reference: Option<Reference>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Abandon {
+    /// Pays at once, without the rest. Only the operator's token may say so.
+    #[serde(default, skip_serializing_if = "super::is_default")]
+    pub confirmed: bool,
+    #[schema(value_type = Option<named::Reference>)]
+    pub reference: Option<Reference>,
+}
+
+/// The teams' new names. The event is then called `HOME v AWAY`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetTeams {
+    #[schema(max_length = 48, example = "Arsenal")]
+    pub home: String,
+    #[schema(max_length = 48, example = "Chelsea")]
+    pub away: String,
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
 }
@@ -141,9 +167,9 @@ fn board_out(board: Scoreboard) -> [Option<Goals>; 3] {
 }
 
 impl ReportScore {
-    pub fn new(report: Scoreboard, reference: Reference) -> Self {
+    pub fn new(report: Scoreboard, confirmed: bool, reference: Reference) -> Self {
         let [live, half_time, full_time] = board_out(report);
-        Self { live, half_time, full_time, reference: Some(reference) }
+        Self { live, half_time, full_time, confirmed, reference: Some(reference) }
     }
 
     pub fn into_parts(self) -> (Scoreboard, Option<Reference>) {

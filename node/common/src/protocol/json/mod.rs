@@ -72,6 +72,7 @@ pub mod orders;
 pub mod payments;
 pub mod people;
 pub mod protection;
+pub mod results;
 pub mod settings;
 pub mod sign_in;
 pub mod site;

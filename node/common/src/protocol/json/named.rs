@@ -142,7 +142,7 @@ words!(
 );
 words!(FailureDomain, "zone" "region", "What must not hold a majority of any Raft group.");
 words!(MoveReason, "repair" "leaving" "balance", "Why replicas move, the most urgent reason first.");
-words!(Role, "trader" "payments" "support" "risk" "auditor" "admin", "What a member of staff may do.");
+words!(Role, "trader" "payments" "support" "risk" "auditor" "admin" "odds", "What a member of staff may do.");
 words!(Scope, "read" "trade" "withdraw", "What an API key may do. No scope implies another.");
 words!(FactorKind, "TOTP" "PASSKEY", "A code from an authenticator app, or a WebAuthn credential.");
 words!(

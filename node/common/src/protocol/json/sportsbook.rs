@@ -220,6 +220,41 @@ pub struct SetOdds {
     pub valid_until: u64,
 }
 
+/// A feed's prices for several markets of an event.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetMatchOdds {
+    #[schema(min_items = 1, max_items = 64)]
+    pub markets: Vec<MarketOdds>,
+}
+
+/// A market, and the fields of a call on its own odds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MarketOdds {
+    #[schema(value_type = u64)]
+    pub market: MarketId,
+    pub epoch: u64,
+    #[schema(minimum = 1)]
+    pub sequence: u64,
+    pub prices: Vec<RunnerPrice>,
+    #[serde(deserialize_with = "time::required")]
+    #[schema(value_type = named::Time)]
+    pub valid_until: u64,
+}
+
+impl From<(MarketId, FeedOdds)> for MarketOdds {
+    fn from((market, FeedOdds { epoch, sequence, prices, valid_until }): (MarketId, FeedOdds)) -> Self {
+        Self { market, epoch, sequence, prices: all(prices), valid_until }
+    }
+}
+
+impl From<MarketOdds> for (MarketId, FeedOdds) {
+    fn from(MarketOdds { market, epoch, sequence, prices, valid_until }: MarketOdds) -> Self {
+        (market, SetOdds { epoch, sequence, prices, valid_until }.into())
+    }
+}
+
 /// A market's fixed odds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Odds {

@@ -24,6 +24,7 @@ pub fn answer(request: BookRequest) -> BookResponse {
         BookRequest::Tickets { account, .. } => {
             BookResponse::Tickets(Paged { items: vec![ticket(account)], next: Some(3) })
         }
+        BookRequest::SetMatchOdds { .. } => BookResponse::AllOdds(Paged { items: vec![odds()], next: None }),
         BookRequest::Odds { .. } | BookRequest::SetOdds { .. } => BookResponse::Odds(odds()),
         BookRequest::AllOdds { .. } => BookResponse::AllOdds(Paged { items: vec![odds()], next: Some(MARKET) }),
         BookRequest::Offer { market } | BookRequest::SetOffer { market, .. } => {

@@ -90,7 +90,7 @@ fn announce(Correction { fix, note, .. }: &Correction) -> (&'static str, String)
     const MARKET: &str = "Any difference is collected at once, or paid when the other side has paid.";
     const TICKET: &str = "Any difference in its return has its own line.";
     let (title, what, then) = match *fix {
-        Fix::VoidBets { .. } => ("Bets voided", "Matched bets of yours no longer count.".into(), MARKET),
+        Fix::VoidBets { .. } | Fix::VoidSpan { .. } => ("Bets voided", "Bets of yours no longer count.".into(), MARKET),
         Fix::Factor { .. } => {
             ("Odds corrected", "A non-runner's reduction factor was wrong, so your odds have changed.".into(), MARKET)
         }

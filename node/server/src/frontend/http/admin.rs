@@ -24,7 +24,7 @@ use crate::{
     protocol::{
         json::{
             Empty,
-            acts::{self, Acts, Approval, Approvals},
+            acts::{self, Acts, Approval, Approvals, ApproveAll, ApprovedAll, FailedApproval},
             all,
             backup::{DismissLostWithdrawal, LostWithdrawal, LostWithdrawals},
             logins::{ResetCode, ResetLogin, SetStanding},
@@ -37,6 +37,9 @@ use crate::{
         problem::Problem,
     },
 };
+
+/// The proposals that one call approves.
+const APPROVALS_MAX: usize = 200;
 
 pub(super) async fn serve(
     route: AdminRoute,
@@ -63,6 +66,11 @@ pub(super) async fn serve(
         AdminRoute::DismissNews => {
             input.json::<Empty>().and(input.market()).map(|market| AdminCommand::DismissNews { market })?
         }
+        AdminRoute::PendingResults => return Ok(Reply::json(200, &context.pending_results().await?)),
+        AdminRoute::ConfirmResult => {
+            input.json::<Empty>().and(input.market()).map(|market| AdminCommand::ConfirmResult { market })?
+        }
+        AdminRoute::ApproveAll => return approve_all(context, input).await,
         AdminRoute::Approvals => return list_approvals(context, input).await,
         AdminRoute::Acts => return list_acts(context, input).await,
         AdminRoute::Approve | AdminRoute::Reject => {
@@ -141,7 +149,25 @@ async fn list_approvals(context: &RequestContext<'_>, input: &Input<'_>) -> Resu
     let (limit, with_decided) = (limit(input)?, input.query.get("decided") == Some(1));
     let (found, complete) = context.approvals().await?;
     let shown = found.into_iter().filter(|approval| with_decided || approval.is_pending()).take(limit as usize);
-    Ok(Reply::json(200, &Approvals { approvals: shown.map(Into::into).collect(), complete }))
+    let is_approvable = context.approvable().await;
+    let shown = shown.map(|approval| Approval { can_approve: is_approvable(&approval), ..approval.into() });
+    Ok(Reply::json(200, &Approvals { approvals: shown.collect(), complete }))
+}
+
+async fn approve_all(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    let (ApproveAll { approvals }, mut answer) = (input.json()?, ApprovedAll::default());
+    if !(1..=APPROVALS_MAX).contains(&approvals.len()) {
+        return Err(Problem::invalid(format!("`approvals` must have 1 to {APPROVALS_MAX} entries.")));
+    }
+    for (decided, approval) in context.approve_all(&approvals).await?.into_iter().zip(approvals) {
+        match decided.map_err(Problem::from) {
+            Ok(decided) => answer.approvals.push(decided.into()),
+            Err(Problem { code, message, .. }) => {
+                answer.failed.push(FailedApproval { approval, code: code.into(), message: message.into() })
+            }
+        }
+    }
+    Ok(Reply::json(200, &answer))
 }
 
 async fn list_acts(context: &RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {

@@ -8,7 +8,7 @@ use stakehold_actors::{
     },
     domain::{
         oversight::admin::ApprovalId,
-        types::{MarketId, Reference, Refusal},
+        types::{MarketId, MarketStatus, Reference, Refusal},
     },
 };
 
@@ -79,7 +79,20 @@ pub(super) async fn reply(
             _ => {}
         }
     }
-    Ok(Reply::encoded(status, json::encode_detailed(response, details)))
+    let summary = match &response {
+        api::Response::Market(view) => Some(&view.summary),
+        api::Response::MarketState(state) => Some(&state.view.summary),
+        _ => None,
+    };
+    let suspended = summary.filter(|summary| summary.status == MarketStatus::Suspended).map(|summary| summary.market);
+    let body = json::encode_detailed(response, details);
+    if let Some(market) = suspended
+        && let Some(pending) = Box::pin(context.pending_result(market)).await
+        && let Ok(shown) = serde_json::from_slice::<json::markets::Market>(&body)
+    {
+        return Ok(Reply::json(status, &json::markets::Market { pending_result: Some(pending.into()), ..shown }));
+    }
+    Ok(Reply::encoded(status, body))
 }
 
 /// The call that this explains has succeeded, so a failure here is not reported.

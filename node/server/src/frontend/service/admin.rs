@@ -176,6 +176,37 @@ impl RequestContext<'_> {
         Ok((acts, is_complete))
     }
 
+    /// Tells the proposals that the caller may approve.
+    pub async fn approvable(&self) -> impl Fn(&Approval) -> bool + use<> {
+        let (actor, roles) = (
+            self.principal().actor(),
+            match self.principal() {
+                Principal::Staff { staff, roles } if staff.maker().is_none() => roles,
+                Principal::Operator => match self.policy().await {
+                    Ok((policy, Some(safeguards))) if safeguards.binds_staff && !policy.four_eyes => Roles::ALL,
+                    _ => Roles::NONE,
+                },
+                _ => Roles::NONE,
+            },
+        );
+        move |approval| {
+            approval.is_pending()
+                && roles.has(approval.role)
+                && (actor == Actor::Operator || !actor.stands_behind(approval.proposer))
+        }
+    }
+
+    /// An error that concerns the caller ends all of them before the first.
+    pub async fn approve_all(&mut self, approvals: &[u64]) -> Result<Vec<Result<Approval, CallError>>, CallError> {
+        self.require_role(Roles::ALL)?;
+        self.caller().require_fresh(self.api)?;
+        let mut decided = Vec::new();
+        for approval in approvals {
+            decided.push(self.decide(ApprovalId(*approval), true).await);
+        }
+        Ok(decided)
+    }
+
     pub async fn decide(&mut self, approval: ApprovalId, approves: bool) -> Result<Approval, CallError> {
         self.require_role(Roles::ALL)?;
         let roles = match self.principal() {
@@ -227,7 +258,13 @@ impl RequestContext<'_> {
     pub async fn administer(&mut self, command: AdminCommand) -> Result<(), CallError> {
         self.require_role(Roles::of(command.role().as_slice()))?;
         self.confirm_token().await?;
-        if matches!(command, AdminCommand::SetPolicy(_) | AdminCommand::SetRules(..) | AdminCommand::SetRoles { .. }) {
+        if matches!(
+            command,
+            AdminCommand::SetPolicy(_)
+                | AdminCommand::SetRules(..)
+                | AdminCommand::SetRoles { .. }
+                | AdminCommand::ConfirmResult { .. }
+        ) {
             self.caller().require_fresh(self.api)?;
         }
         if let AdminCommand::SetPolicy(policy) | AdminCommand::SetRules(policy, _) = &command {
@@ -263,6 +300,7 @@ impl RequestContext<'_> {
             | AdminCommand::Claim(_)
             | AdminCommand::Allow(..)
             | AdminCommand::DismissNews { .. }
+            | AdminCommand::ConfirmResult { .. }
             | AdminCommand::DismissLostWithdrawal { .. }
             | AdminCommand::Note(_) => {}
         }

@@ -113,6 +113,11 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// In each local cell, the results that rest and those of them that wait for a confirmation.
+    fn result_counts(&self) -> Vec<(CellId, (u64, u64))> {
+        Vec::new()
+    }
+
     /// The identities that wait for a decision in each local cell.
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         Vec::new()

@@ -125,6 +125,7 @@ impl Efforts {
             | Request::GetDelayRules { .. }
             | Request::GetMatch { .. }
             | Request::Match(_)
+            | Request::ConfirmedMatch(_)
             | Request::SetDelayRules { .. }
             | Request::GetProtection { .. }
             | Request::Protect { .. }

@@ -387,12 +387,17 @@ impl Counts {
         to.gauge("staff_unwatched", help, self.backend.has_unwatched_staff().into())?;
         let integrity = self.backend.integrity_counts();
         let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
-        let corrections = self.backend.correction_counts();
-        let (made, debts): (Vec<_>, _) = corrections.iter().map(|&(cell, (a, b))| ((cell, a), (cell, b))).unzip();
+        let split = |pairs: Vec<(CellId, (u64, u64))>| -> (Vec<_>, Vec<_>) {
+            pairs.into_iter().map(|(cell, (a, b))| ((cell, a), (cell, b))).unzip()
+        };
+        let ((made, debts), (pending, unconfirmed)) =
+            (split(self.backend.correction_counts()), split(self.backend.result_counts()));
         to.cell_counters("corrections", "Corrections of bets, tickets and non-runners, and write-offs", &made)?;
         for (name, help, counts) in [
             ("identities_pending", "Identities that wait for staff or the provider", self.backend.identities_pending()),
             ("correction_debts", "Debts from corrections that hold other accounts' gains", debts),
+            ("results_pending", "Results that rest before they pay", pending),
+            ("results_unconfirmed", "Results that pay only once they are confirmed, after a restore", unconfirmed),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
             ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),
             ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),

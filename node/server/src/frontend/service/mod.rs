@@ -55,6 +55,7 @@ pub mod metrics;
 pub(crate) mod payments;
 pub(crate) mod public_markets;
 pub(crate) mod request_id;
+pub(super) mod results;
 mod service_keys;
 pub(super) mod settings;
 pub(crate) mod site;

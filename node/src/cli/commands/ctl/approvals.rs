@@ -13,7 +13,7 @@ use crate::{
     client::ClientError,
     protocol::json::{
         Empty,
-        acts::{ActStatus, Approval, Approvals},
+        acts::{ActStatus, Approval, Approvals, ApproveAll, ApprovedAll},
         staff::Policy,
     },
 };
@@ -57,11 +57,11 @@ pub enum ApprovalsCommand {
         #[arg(long)]
         decided: bool,
     },
-    /// Approve another person's proposal, which runs it.
+    /// Approve other people's proposals, which runs them.
     Approve {
-        /// The proposal's number.
-        #[arg(value_parser = parse::id)]
-        approval: u64,
+        /// The proposals' numbers, up to 200.
+        #[arg(value_parser = parse::id, required = true, value_name = "APPROVAL")]
+        approvals: Vec<u64>,
     },
     /// Reject a proposal, or withdraw your own.
     Reject {
@@ -102,12 +102,28 @@ pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result
 pub async fn run(session: &Session<'_>, command: ApprovalsCommand) -> Result<Output, ClientError> {
     let path = match command {
         ApprovalsCommand::List { decided } => return list(session, decided).await,
-        ApprovalsCommand::Approve { approval } => format!("/v1/approvals/{approval}/approve"),
+        ApprovalsCommand::Approve { approvals } if let [approval] = approvals[..] => {
+            format!("/v1/approvals/{approval}/approve")
+        }
+        ApprovalsCommand::Approve { approvals } => return approve_all(session, approvals).await,
         ApprovalsCommand::Reject { approval } => format!("/v1/approvals/{approval}/reject"),
     };
     let decided: Approval = session.writer().json(Method::POST, &path, Some(Empty {})).await?;
-    let text = format!("{}: {}", describe(&decided), acts::status(decided.status, decided.refusal.as_deref()));
-    Ok(Output { failed: decided.status == ActStatus::Refused, ..Output::with_body(text, &decided) })
+    Ok(Output { failed: decided.status == ActStatus::Refused, ..Output::with_body(outcome(&decided), &decided) })
+}
+
+async fn approve_all(session: &Session<'_>, approvals: Vec<u64>) -> Result<Output, ClientError> {
+    let done: ApprovedAll =
+        session.writer().json(Method::POST, "/v1/approvals/approve", Some(ApproveAll { approvals })).await?;
+    let decided = done.approvals.iter().map(|decided| format!("{}, {}", decided.approval, outcome(decided)));
+    let text =
+        Vec::from_iter(decided.chain(done.failed.iter().map(|row| format!("{}: {}", row.approval, row.message))));
+    let failed = !done.failed.is_empty() || done.approvals.iter().any(|decided| decided.status == ActStatus::Refused);
+    Ok(Output { failed, ..Output::with_body(text.join("\n"), &done) })
+}
+
+fn outcome(decided: &Approval) -> String {
+    format!("{}: {}", describe(decided), acts::status(decided.status, decided.refusal.as_deref()))
 }
 
 fn describe(approval: &Approval) -> String {

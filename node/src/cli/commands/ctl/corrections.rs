@@ -33,7 +33,7 @@ pub struct CorrectionsArgs {
 enum CorrectionsCommand {
     /// List the latest corrections, and the debts that hold their gains.
     List,
-    /// Void the matches of some orders, or those of a span of time.
+    /// Void the matches of some orders, or the matches and tickets of a span of time.
     #[command(after_help = "Example:\n  stakehold ctl corrections void-bets 100000001 --order 1099511627777 --dry-run")]
     VoidBets {
         /// The market's number.
@@ -51,6 +51,20 @@ enum CorrectionsCommand {
         /// Only matches up to the end of this second or day.
         #[arg(long, value_name = "TIME", value_parser = last_millisecond, requires = "from")]
         to: Option<u64>,
+    },
+    /// Void the matches and tickets of a span of time, in all markets of an event.
+    VoidSpan {
+        /// The event's number.
+        event: u64,
+        /// Only those of this account.
+        #[arg(long, value_parser = parse::account)]
+        account: Option<AccountId>,
+        /// From this time on.
+        #[arg(long, value_name = "TIME", value_parser = parse::bound)]
+        from: u64,
+        /// Up to the end of this second or day.
+        #[arg(long, value_name = "TIME", value_parser = last_millisecond)]
+        to: u64,
     },
     /// Replace the reduction factor of a removed runner.
     Factor(Removal),
@@ -133,6 +147,9 @@ pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output,
             let (orders, account) = (order.iter().map(|order| order.0).collect(), account.map(|account| account.0));
             Fix::VoidBets { market: market.0, orders, account, from, to }
         }
+        C::VoidSpan { event, account, from, to } => {
+            Fix::VoidSpan { event, account: account.map(|account| account.0), from, to }
+        }
         C::Factor(Removal { market, runner, factor }) => Fix::Factor { market: market.0, runner: runner.0, factor },
         C::NonRunner(Removal { market, runner, factor }) => {
             Fix::NonRunner { market: market.0, runner: runner.0, factor }
@@ -169,12 +186,30 @@ fn describe(preview: &CorrectionPreview) -> String {
         let amounts = [row.least, row.most, row.collected, row.would_owe].map(|amount| Minor(amount).to_string());
         table.add_row([row.account.to_string()].into_iter().chain(amounts));
     }
+    let columns = ["Ticket", "Account", "Stake", "Gains at least", "Gains at most"];
+    let mut tickets = show::table(&columns, &columns);
+    for row in &preview.tickets {
+        let amounts = [row.stake, row.least, row.most].map(|amount| Minor(amount).to_string());
+        tickets.add_row([row.ticket.to_string(), row.account.to_string()].into_iter().chain(amounts));
+    }
+    let tickets = (!preview.tickets.is_empty()).then(|| show::rows(&tickets, "tickets") + "\n\n");
+    let hedges = preview.hedges.iter().map(|hedge| {
+        let others = Vec::from_iter(hedge.counterparties.iter().map(u64::to_string)).join(", ");
+        let (order, stake, account) = (hedge.order, Minor(hedge.stake), hedge.account);
+        format!(
+            "\nOrder {order} of the debtor {account} stands with {stake}. These accounts gain what it loses: {others}."
+        )
+    });
+    let house = [preview.house_least, preview.house_most].map(Minor);
     let facts = show::known([
         ("Matches", (preview.matches > 0).then(|| format!("{}, over {}", preview.matches, Minor(preview.stake)))),
         ("Further accounts", (preview.more_accounts > 0).then(|| preview.more_accounts.to_string())),
+        ("Further tickets", (preview.more_tickets > 0).then(|| preview.more_tickets.to_string())),
+        ("The house gains", (house != [Minor::ZERO; 2]).then(|| format!("from {} to {}", house[0], house[1]))),
         ("New debt", Some(Minor(preview.would_owe).to_string())),
     ]);
-    format!("{}\n\n{}", show::rows(&table, "accounts"), show::facts(&facts))
+    let (accounts, hedges) = (show::rows(&table, "accounts"), String::from_iter(hedges));
+    format!("{accounts}\n\n{}{}{hedges}", tickets.unwrap_or_default(), show::facts(&facts))
 }
 
 fn in_words(fix: &Fix) -> String {
@@ -184,6 +219,10 @@ fn in_words(fix: &Fix) -> String {
             let span = from.zip(to).map(|(from, to)| format!(", {} to {}", show::time(from), show::time(to)));
             let parts = [orders, account.map(|account| format!(", account {account}")), span];
             format!("Void bets in market {market}{}", String::from_iter(parts.into_iter().flatten()))
+        }
+        Fix::VoidSpan { event, account, from, to } => {
+            let account = account.map(|account| format!(", account {account}")).unwrap_or_default();
+            format!("Void bets and tickets in event {event}{account}, {} to {}", show::time(from), show::time(to))
         }
         Fix::Factor { market, runner, factor } => {
             format!("Factor {} for runner {runner} in market {market}", show::factor(factor))

@@ -9,14 +9,14 @@ use stakehold_actors::{
         listing::options::{MarketOptions, NonRunners},
         trading::lines::{Handicap, LINES_MAX, LineKind, LineResult, Score},
         types::{
-            EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerDefinition, RunnerId,
-            WinFraction,
+            EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
+            RunnerId, WinFraction,
         },
     },
 };
 use stakehold_raft::seam::Clock as _;
 
-use super::{Output, Session, book, market_catalogue, market_data, parse, show, unexpected};
+use super::{Output, Session, book, market_catalogue, market_data, parse, results, show, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -376,7 +376,14 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Finalise { market } => Request::Finalise { market },
     };
     let (response, details) = session.call_detailed(request).await?;
+    output(session, response, details).await
+}
+
+async fn output(session: &Session<'_>, response: Response, details: Details) -> Result<Output, ClientError> {
     let Response::Market(view) = &response else { return Err(unexpected(&response)) };
+    if view.summary.status == MarketStatus::Suspended {
+        results::note_pending(session, view.summary.market).await;
+    }
     Ok(Output::detailed(market(view, &details), response, details))
 }
 
@@ -388,14 +395,13 @@ async fn with_related(
     session.writes().record(&request);
     let (response, details, related) = session.client.call_related(request, more).await?;
     session.writes().succeeded = true;
-    let Response::Market(view) = &response else { return Err(unexpected(&response)) };
     for other in related {
         session.note(&format!(
             "Market {other} has the same runners and stays suspended. Settle it, remove the runner there too, or run \
              `stakehold ctl markets dismiss {other}`."
         ));
     }
-    Ok(Output::detailed(market(view, &details), response, details))
+    output(session, response, details).await
 }
 
 async fn delay_rules(

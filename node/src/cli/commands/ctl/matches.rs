@@ -6,7 +6,7 @@ use stakehold_actors::{
     domain::{
         matches::{MatchAction, MatchCall, MatchMarket, Scoreboard},
         trading::lines::Score,
-        types::{EventId, Reference},
+        types::{EventId, Reference, Refusal},
     },
 };
 
@@ -37,6 +37,8 @@ pub enum MatchesCommand {
         call: Referenced,
         #[command(flatten)]
         scores: Scores,
+        #[command(flatten)]
+        payout: Payout,
     },
     /// Suspend the event until it has a new start, or give it one.
     Postpone {
@@ -48,6 +50,31 @@ pub enum MatchesCommand {
     },
     /// Void all markets that have no result.
     Void(Referenced),
+    /// End a match early: settle what its present score has decided, and void the rest.
+    Abandon {
+        #[command(flatten)]
+        call: Referenced,
+        #[command(flatten)]
+        payout: Payout,
+    },
+    /// Rename the teams, and the runners with them.
+    Teams {
+        #[command(flatten)]
+        call: Referenced,
+        /// The home team's name.
+        #[arg(long, value_name = "NAME")]
+        home: String,
+        /// The away team's name.
+        #[arg(long, value_name = "NAME")]
+        away: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct Payout {
+    /// Pay at once, without the rest. This needs the operator's token.
+    #[arg(long)]
+    confirmed: bool,
 }
 
 #[derive(Debug, Args)]
@@ -80,7 +107,9 @@ pub struct Scores {
 }
 
 pub async fn run(session: &Session<'_>, command: MatchesCommand) -> Result<Output, ClientError> {
-    let call = |on: Event, action| Request::Match(Box::new(MatchCall { event: EventId(on.event), action }));
+    let is_confirmed = matches!(&command, MatchesCommand::Score { payout, .. } | MatchesCommand::Abandon { payout, .. } if payout.confirmed);
+    let wrap = if is_confirmed { Request::ConfirmedMatch } else { Request::Match };
+    let call = |on: Event, action| wrap(Box::new(MatchCall { event: EventId(on.event), action }));
     let request = match command {
         MatchesCommand::Show(on) => Request::GetMatch { event: EventId(on.event) },
         MatchesCommand::Open(on) => call(on, MatchAction::Open),
@@ -89,12 +118,19 @@ pub async fn run(session: &Session<'_>, command: MatchesCommand) -> Result<Outpu
         MatchesCommand::Score {
             call: Referenced { event, reference },
             scores: Scores { live, half_time, full_time },
+            ..
         } => {
             let report = Scoreboard { live, half_time, full_time };
             call(event, MatchAction::Score { report, reference: session.reference(reference) })
         }
         MatchesCommand::Postpone { call: Referenced { event, reference }, to } => {
             call(event, MatchAction::Schedule { start: to, reference: session.reference(reference) })
+        }
+        MatchesCommand::Abandon { call: Referenced { event, reference }, .. } => {
+            call(event, MatchAction::Abandon { reference: session.reference(reference) })
+        }
+        MatchesCommand::Teams { call: Referenced { event, reference }, home, away } => {
+            call(event, MatchAction::Rename { home, away, reference: session.reference(reference) })
         }
         MatchesCommand::Void(Referenced { event, reference }) => {
             call(event, MatchAction::Void { reference: session.reference(reference) })
@@ -118,6 +154,7 @@ pub async fn run(session: &Session<'_>, command: MatchesCommand) -> Result<Outpu
 
 fn note(market: &MatchMarket) -> String {
     match market.shut {
+        Some(Refusal::ResultPending) => "its result rests; see `results list`".into(),
         Some(refusal) => format!("shut: {}", show::word(refusal).to_lowercase().replace('_', " ")),
         None if market.disagrees => "its result is not the score's".into(),
         None if market.rule.is_none() => "no rule".into(),

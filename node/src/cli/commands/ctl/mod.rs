@@ -52,6 +52,7 @@ pub(in crate::cli) mod parse;
 mod payments;
 mod people;
 mod protection;
+mod results;
 mod secrets;
 mod selection;
 mod service_keys;
@@ -104,7 +105,7 @@ use crate::{
 
 const GROUPS: &groups::Groups = &[
     ("Betting", &["orders", "tickets"]),
-    ("Markets", &["markets", "matches", "fixtures", "catalogue", "sportsbook", "hook"]),
+    ("Markets", &["markets", "matches", "results", "fixtures", "catalogue", "sportsbook", "hook"]),
     ("Accounts and money", &["accounts", "payments", "ledger"]),
     ("Logins", &["login", "logout", "whoami", "factors", "sessions", "keys"]),
     (
@@ -260,6 +261,9 @@ pub enum CtlCommand {
     /// All markets of an event at once, and a match's score.
     #[command(subcommand, visible_alias = "match")]
     Matches(matches::MatchesCommand),
+    /// Results that rest before they pay.
+    #[command(subcommand, visible_alias = "result")]
+    Results(results::ResultsCommand),
     /// Create and settle a season's matches from its fixture list.
     #[command(subcommand)]
     Fixtures(fixtures::FixturesCommand),
@@ -391,6 +395,7 @@ impl<'a> Session<'a> {
             CtlCommand::Corrections(args) => corrections::run(self, args).await,
             CtlCommand::Log(command) => log::run(self, command).await,
             CtlCommand::Matches(command) => matches::run(self, command).await,
+            CtlCommand::Results(command) => results::run(self, command).await,
             CtlCommand::Fixtures(command) => fixtures::run(self, command).await,
             CtlCommand::Tickets(command) => tickets::run(self, command).await,
             CtlCommand::Sportsbook(command) => sportsbook::run(self, command).await,

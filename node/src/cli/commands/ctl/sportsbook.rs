@@ -14,7 +14,7 @@ use stakehold_actors::{
             Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView,
             standard_terms,
         },
-        types::{MarketId, Minor, Reference, RunnerId},
+        types::{EventId, MarketId, Minor, Reference, RunnerId},
     },
 };
 use stakehold_raft::seam::Clock as _;
@@ -58,6 +58,19 @@ pub enum SportsbookCommand {
         /// Each runner's price, as RUNNER=PRICE. A runner without one is not offered.
         #[arg(required = true, value_parser = runner_price, value_name = "PRICE")]
         prices: Vec<(RunnerId, u32)>,
+        /// How long the prices hold.
+        #[arg(long = "for", value_parser = parse::duration, default_value = "10m", value_name = "DURATION")]
+        valid_for: Duration,
+    },
+    /// Set the fixed odds of several markets of a match in one step.
+    #[command(after_help = "Example:\n  stakehold ctl sportsbook feed-match 42 100001024:1=2.10 100001024:2=3.60 \
+                            100001024:3=3.30 100002048:1=1.90 100002048:2=1.90")]
+    FeedMatch {
+        /// The event's number.
+        event: u64,
+        /// Each runner's price, as MARKET:RUNNER=PRICE. In the markets named, a runner without one is not offered.
+        #[arg(required = true, value_parser = market_price, value_name = "PRICE")]
+        prices: Vec<(MarketId, (RunnerId, u32))>,
         /// How long the prices hold.
         #[arg(long = "for", value_parser = parse::duration, default_value = "10m", value_name = "DURATION")]
         valid_for: Duration,
@@ -122,21 +135,45 @@ fn runner_price(text: &str) -> Result<(RunnerId, u32), String> {
     Ok((parse::runner(runner.trim())?, parse::price(price.trim())?))
 }
 
+fn market_price(text: &str) -> Result<(MarketId, (RunnerId, u32)), String> {
+    let (market, price) = text.split_once(':').ok_or("expected MARKET:RUNNER=PRICE, such as 100001024:1=3.50")?;
+    Ok((parse::market(market.trim())?, runner_price(price)?))
+}
+
+/// The prices as the market's next odds.
+async fn next_odds(
+    session: &Session<'_>,
+    market: MarketId,
+    prices: Vec<(RunnerId, u32)>,
+    valid_for: Duration,
+) -> Result<FeedOdds, ClientError> {
+    match call(session, BookRequest::Odds { market }).await? {
+        BookResponse::Odds(OddsView { epoch, sequence, .. }) => {
+            let valid_until = SystemClock::default().now_ms() + valid_for.as_secs() * 1_000;
+            Ok(FeedOdds { epoch, sequence: sequence + 1, prices, valid_until })
+        }
+        other => Err(unexpected(&other.into())),
+    }
+}
+
 pub async fn run(session: &Session<'_>, command: SportsbookCommand) -> Result<Output, ClientError> {
     let request = match command {
         SportsbookCommand::Terms { bankroll, min_stake, max_return } => {
             return terms(session, bankroll, min_stake, max_return).await;
         }
         SportsbookCommand::Offer(args) => offer_request(args),
-        SportsbookCommand::Feed { market, prices, valid_for } => match call(session, BookRequest::Odds { market })
-            .await?
-        {
-            BookResponse::Odds(OddsView { epoch, sequence, .. }) => {
-                let valid_until = SystemClock::default().now_ms() + valid_for.as_secs() * 1_000;
-                BookRequest::SetOdds { market, odds: FeedOdds { epoch, sequence: sequence + 1, prices, valid_until } }
+        SportsbookCommand::Feed { market, prices, valid_for } => {
+            BookRequest::SetOdds { market, odds: next_odds(session, market, prices, valid_for).await? }
+        }
+        SportsbookCommand::FeedMatch { event, mut prices, valid_for } => {
+            prices.sort_by_key(|(market, _)| *market);
+            let mut odds = Vec::new();
+            for own in prices.chunk_by(|a, b| a.0 == b.0) {
+                let (market, prices) = (own[0].0, own.iter().map(|(_, price)| *price).collect());
+                odds.push((market, next_odds(session, market, prices, valid_for).await?));
             }
-            other => return Err(unexpected(&other.into())),
-        },
+            BookRequest::SetMatchOdds { event: EventId(event), odds }
+        }
         SportsbookCommand::Odds { market: Some(market), .. } => BookRequest::Odds { market },
         SportsbookCommand::Odds { page, .. } => {
             BookRequest::AllOdds { after: page.after.map(MarketId), limit: page.limit() }

@@ -105,6 +105,7 @@ fn act_json(LaterAct { at, reference, act, is_confirmed, .. }: &LaterAct) -> Val
             let Correction { fix, note, .. } = (**correction).clone().into();
             json!({"type": "correct", "fix": fix, "note": note})
         }
+        Act::Abandonment { event } => json!({"type": "abandon", "event": event}),
         Act::EventVoid { event } => json!({"type": "void_event", "event": event}),
         Act::NonRunner { market, runner, factor } => {
             json!({"type": "remove_runner", "market": market, "runner": runner, "factor": factor})
@@ -137,6 +138,7 @@ fn act_text(act: &LaterAct) -> String {
         Act::Correction { market, .. } => format!("corrected result of market {market}"),
         Act::Score { event, report } => format!("score of event {event}: {report}"),
         Act::BetCorrection(correction) => format!("correction {}", json!(Correction::from((**correction).clone()).fix)),
+        Act::Abandonment { event } => format!("abandonment of event {event}"),
         Act::EventVoid { event } => format!("void of event {event}"),
         Act::NonRunner { market, runner, .. } => format!("non-runner {runner} in market {market}"),
     };

@@ -115,7 +115,8 @@ impl Live<'_> {
         if known.board != report {
             self.reopens = true;
             call(demo, event, MatchAction::TurnInPlay { bet_delay_s: None }).await?;
-            call(demo, event, MatchAction::Score { report, reference: demo.reference() }).await?;
+            let action = MatchAction::Score { report, reference: demo.reference() };
+            view(demo, Request::ConfirmedMatch(Box::new(MatchCall { event, action }))).await?;
             return Ok(true);
         }
         if self.reopens {

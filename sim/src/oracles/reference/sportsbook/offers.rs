@@ -8,13 +8,13 @@ use stakehold_actors::domain::{
         Derivation, EachWay, Exposure, FeedOdds, LegQuestion, LegRisk, LegTerms, OddsSource, Offer, PricedLeg,
         Reservation, RunnerRisk, TicketId,
     },
-    types::{MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
+    types::{EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
 };
 use stakehold_raft::CellId;
 
 use super::{
     super::{
-        cell::{Cell, SAFEGUARDS},
+        cell::{Cell, MONEY_SAFEGUARDS, SAFEGUARDS},
         market::Market,
         rules::ticks,
     },
@@ -75,26 +75,65 @@ impl Cell {
             }
         }
         let epoch = next_epoch(market);
+        let is_raised = offer.is_some_and(|new| {
+            self.offer(id)
+                .is_none_or(|old| new.singles_limit > old.singles_limit || new.multiples_limit > old.multiples_limit)
+        });
+        let ends_feed = is_raised && self.format >= MONEY_SAFEGUARDS;
         let listing = self.listing(id);
+        listing.feed.take_if(|_| ends_feed);
         (listing.offer, listing.epoch) = (offer.cloned(), epoch);
         if let Some(feed) = listing.feed.as_mut().filter(|_| !offer.is_some_and(is_fed)) {
             feed.prices.clear();
         }
+        self.end_conflicts(&Vec::from_iter(offer.filter(|offer| !is_fed(offer)).map(|_| id)));
         Ok(())
     }
 
-    pub(super) fn set_odds(&mut self, id: MarketId, odds: &FeedOdds) -> Result<(), Refusal> {
-        let market = self.unsettled(id)?;
-        self.offer(id).filter(|offer| is_fed(offer)).ok_or(Refusal::NoOddsFeed)?;
-        odds.validate().map_err(|_| Refusal::InvalidOdds)?;
-        has_runners(market, &odds.prices)?;
-        if odds.epoch != market.epoch {
-            return Err(Refusal::MarketChanged);
+    /// All or none. With an event, the markets must be its own.
+    pub(super) fn set_odds(&mut self, event: Option<EventId>, all: &[(MarketId, FeedOdds)]) -> Result<(), Refusal> {
+        for (id, odds) in all {
+            let is_own = |market: &&Market| event.is_none_or(|event| market.definition.event == event);
+            let market = self.markets.get(id).filter(is_own).ok_or(Refusal::UnknownMarket).and(self.unsettled(*id))?;
+            self.offer(*id).filter(|offer| is_fed(offer)).ok_or(Refusal::NoOddsFeed)?;
+            odds.validate().map_err(|_| Refusal::InvalidOdds)?;
+            has_runners(market, &odds.prices)?;
+            if odds.epoch != market.epoch {
+                return Err(Refusal::MarketChanged);
+            }
         }
-        if odds.sequence > self.feed(market).map_or(0, |feed| feed.sequence) {
-            self.listing(id).feed = Some(odds.clone());
+        let mut priced = Vec::new();
+        for (id, odds) in all {
+            if odds.sequence > self.feed(&self.markets[id]).map_or(0, |feed| feed.sequence) {
+                self.listing(*id).feed = Some(odds.clone());
+                priced.extend((self.markets[id].status == MarketStatus::Open).then_some(*id));
+            }
         }
+        self.end_conflicts(&priced);
         Ok(())
+    }
+
+    /// Without a test, only the first market that has new prices keeps any in its match.
+    fn end_conflicts(&mut self, priced: &[MarketId]) {
+        let ruled = priced.first().map(|id| self.ruled_markets(self.markets[id].definition.event)).unwrap_or_default();
+        if let Some(first) = priced.iter().find(|id| ruled.contains(id) && self.format >= MONEY_SAFEGUARDS) {
+            let conflicts =
+                self.conflicts.take().unwrap_or_else(|| ruled.into_iter().filter(|id| id != first).collect());
+            conflicts.into_iter().for_each(|id| self.end_prices(id));
+        }
+    }
+
+    pub(in super::super) fn end_prices(&mut self, id: MarketId) {
+        if self.book.listings.contains_key(&id) {
+            let listing = self.listing(id);
+            listing.feed.iter_mut().for_each(|feed| feed.valid_until = 0);
+            listing.epoch = 0;
+        }
+    }
+
+    /// The cells that have had a leg in the market.
+    pub(in super::super) fn subscribers(&self, id: MarketId) -> BTreeSet<CellId> {
+        self.book.listings.get(&id).map(|listing| listing.subscribers.clone()).unwrap_or_default()
     }
 
     pub(super) fn quote(&self, market: &Market, runner: RunnerId) -> Option<u32> {

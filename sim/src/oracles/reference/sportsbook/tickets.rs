@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     ordering::batch::BatchRefusal,
+    oversight::corrections::SpanLegs,
     sportsbook::{
         Exposure, HouseTotals, Leg, LegResult, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket,
         TicketId, TicketRequest, TicketStatus,
@@ -13,7 +14,7 @@ use stakehold_actors::domain::{
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
-    super::cell::{Cell, Due, SAFEGUARDS},
+    super::cell::{Cell, Due, MONEY_SAFEGUARDS, SAFEGUARDS},
     Book, Note, Standing,
     booking::{ANSWER_MS_MAX, Booking, exposures},
     returns,
@@ -100,6 +101,13 @@ impl Slip {
     fn depends_on(&self, market: MarketId) -> bool {
         self.refusal.is_none() && self.ticket.legs.iter().any(|leg| markets(leg).contains(&market))
     }
+}
+
+/// The stake of the lines that have only void legs.
+fn void_stake(ticket: &Ticket) -> i64 {
+    let void = ticket.legs.iter().filter(|leg| leg.win == Some(LegResult::Void)).count();
+    let lines = (0..1_u32 << void).filter(|legs| ticket.sizes.contains(&(legs.count_ones() as u8))).count();
+    ticket.unit.0 * lines as i64 * (1 + i64::from(ticket.each_way))
 }
 
 fn markets(leg: &Leg) -> Vec<MarketId> {
@@ -378,8 +386,9 @@ impl Cell {
                 self.hold_stake(&mut slip, false);
                 self.book.result += slip.ticket.stake.0;
                 self.move_money(&slip.ticket, "settle", paid);
-                self.played(slip.ticket.account, slip.ticket.stake.0, paid.0);
-                self.rest(slip.ticket.account, paid.0);
+                let returned = if self.format >= MONEY_SAFEGUARDS { void_stake(&slip.ticket).min(paid.0) } else { 0 };
+                self.played(slip.ticket.account, slip.ticket.stake.0 - returned, paid.0 - returned);
+                self.rest(slip.ticket.account, paid.0 - returned);
             } else if change.is_positive() {
                 self.move_money(&slip.ticket, "correct", change);
                 self.rest(slip.ticket.account, change.0);
@@ -429,6 +438,21 @@ impl Cell {
         self.book.store(slip);
         self.review(&[id]);
         Ok(())
+    }
+
+    pub(in super::super) fn void_legs(&mut self, correction: u64, SpanLegs { markets, account, span }: &SpanLegs) {
+        for mut slip in Vec::from_iter(self.book.slips.values().filter(|slip| slip.is_accepted()).cloned()) {
+            let Ticket { ticket: id, account: own, placed, ref legs, .. } = slip.ticket;
+            let is_named = |at: &usize| markets.contains(&legs[*at].market) && !slip.void_legs.contains(at);
+            let named = Vec::from_iter((0..legs.len()).filter(is_named));
+            if !named.is_empty() && span.0 <= placed && placed <= span.1 && account.is_none_or(|account| account == own)
+            {
+                slip.void_legs.extend(named);
+                self.announce(own, correction, None, 0);
+                self.book.store(slip);
+                self.review(&[id]);
+            }
+        }
     }
 
     // -- money --

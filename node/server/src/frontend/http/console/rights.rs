@@ -20,6 +20,7 @@ use crate::frontend::service::{
     cases::CASE_READERS,
     corrections::CORRECTORS,
     login::credentials::{STAFF_LOGIN_READERS, SUPPORT},
+    results::RESULT_READERS,
 };
 
 /// The roles and kinds of caller that have each right. `staff` needs no role, and `key` is an account with an API key.
@@ -35,6 +36,7 @@ pub(super) fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("oversee", OPERATOR, senders(Request::Status)),
         ("operate", OPERATOR, Roles::NONE),
         ("runMarkets", OPERATOR, senders(Request::OpenMarket { market: MarketId(1) })),
+        ("readResults", OPERATOR, RESULT_READERS),
         ("readSportsbook", OPERATOR, senders(BookRequest::House.into())),
         ("setSportsbook", OPERATOR, senders(BookRequest::SetTerms(HouseTerms::default()).into())),
         ("readAccounts", OPERATOR, senders(Request::GetAccount { account })),

@@ -5,9 +5,10 @@ use hyper::Method;
 use super::{Act, CURSOR, Route, Special, route};
 use crate::protocol::json::{
     Empty,
-    acts::{Acts, Approval, Approvals},
+    acts::{Acts, Approval, Approvals, ApproveAll, ApprovedAll},
     backup::{DismissLostWithdrawal, LostWithdrawals},
     logins::{ResetCode, ResetLogin, SetStanding},
+    results::PendingResults,
     staff::{
         AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys, SetRoles,
         StaffList,
@@ -36,6 +37,9 @@ pub enum AdminRoute {
     LostWithdrawals,
     DismissLostWithdrawal,
     DismissNews,
+    ApproveAll,
+    PendingResults,
+    ConfirmResult,
 }
 
 const fn admin(method: Method, path: &'static str, name: &'static str, summary: &'static str, to: AdminRoute) -> Route {
@@ -147,7 +151,7 @@ pub(super) const APPROVE: Route = admin(
     Method::POST,
     "/v1/approvals/{approval}/approve",
     "approve",
-    "Approve another person's proposal, which runs it. The operator's token cannot",
+    "Approve another person's proposal, which runs it",
     AdminRoute::Approve,
 )
 .body::<Empty>()
@@ -198,5 +202,33 @@ pub(super) const DISMISS_NEWS: Route = admin(
     "dismiss_news",
     "Let a market open in spite of a non-runner or a result in a market with the same runners",
     AdminRoute::DismissNews,
+)
+.body::<Empty>();
+
+pub(super) const APPROVE_ALL: Route = admin(
+    Method::POST,
+    "/v1/approvals/approve",
+    "approve_all",
+    "Approve several proposals of other people",
+    AdminRoute::ApproveAll,
+)
+.body::<ApproveAll>()
+.answer::<ApprovedAll>();
+
+pub(super) const PENDING_RESULTS: Route = admin(
+    Method::GET,
+    "/v1/pending-results",
+    "pending_results",
+    "List the results that rest before they pay, and the markets that have ignored a corrected score",
+    AdminRoute::PendingResults,
+)
+.answer::<PendingResults>();
+
+pub(super) const CONFIRM_RESULT: Route = admin(
+    Method::POST,
+    "/v1/markets/{market}/confirm",
+    "confirm_result",
+    "Confirm another person's pending result, which pays it at once",
+    AdminRoute::ConfirmResult,
 )
 .body::<Empty>();

@@ -10,7 +10,12 @@ use super::{Input, Problem, Route, call};
 use crate::protocol::json::{Empty, markets, matches};
 
 fn on_event(input: &Input<'_>, action: MatchAction) -> Result<Request, Problem> {
-    Ok(Request::Match(Box::new(MatchCall { event: input.event()?, action })))
+    with_result(input, action, false)
+}
+
+fn with_result(input: &Input<'_>, action: MatchAction, is_confirmed: bool) -> Result<Request, Problem> {
+    let call = Box::new(MatchCall { event: input.event()?, action });
+    Ok(if is_confirmed { Request::ConfirmedMatch(call) } else { Request::Match(call) })
 }
 
 pub(super) const SHOW: Route = call(
@@ -42,9 +47,9 @@ pub(super) const SCORE: Route = call(
     "score",
     "Report a score; a final one settles or corrects markets",
     |input| {
-        let (report, reference) = input.json::<matches::ReportScore>()?.into_parts();
-        let reference = input.reference(reference);
-        on_event(input, MatchAction::Score { report, reference })
+        let body = input.json::<matches::ReportScore>()?;
+        let (is_confirmed, (report, reference)) = (body.confirmed, body.into_parts());
+        with_result(input, MatchAction::Score { report, reference: input.reference(reference) }, is_confirmed)
     },
 )
 .operator()
@@ -116,4 +121,32 @@ pub(super) const VOID: Route = call(
 )
 .operator()
 .body::<markets::OnlyReference>()
+.answer::<matches::Match>();
+
+pub(super) const ABANDON: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/abandon",
+    "abandon",
+    "Settle what the present score has decided, and void the rest",
+    |input| {
+        let matches::Abandon { confirmed, reference } = input.json()?;
+        with_result(input, MatchAction::Abandon { reference: input.reference(reference) }, confirmed)
+    },
+)
+.operator()
+.body::<matches::Abandon>()
+.answer::<matches::Match>();
+
+pub(super) const TEAMS: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/teams",
+    "set_teams",
+    "Rename a match's teams, and its runners with them",
+    |input| {
+        let matches::SetTeams { home, away, reference } = input.json()?;
+        on_event(input, MatchAction::Rename { home, away, reference: input.reference(reference) })
+    },
+)
+.operator()
+.body::<matches::SetTeams>()
 .answer::<matches::Match>();

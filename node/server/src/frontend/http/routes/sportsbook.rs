@@ -9,7 +9,10 @@ use stakehold_actors::{
 use super::{AFTER, Act, ROWS_LIMIT, Route, Special, call, route};
 use crate::protocol::{
     json::{
-        sportsbook::{AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetOdds, SetSportsbookTerms, Sportsbook},
+        all,
+        sportsbook::{
+            AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetMatchOdds, SetOdds, SetSportsbookTerms, Sportsbook,
+        },
         tickets::{PlaceTicket, Ticket, Tickets},
     },
     problem::Problem,
@@ -78,6 +81,19 @@ pub(super) const SET_ODDS: Route =
     .operator()
     .body::<SetOdds>()
     .answer::<Odds>();
+
+pub(super) const SET_MATCH_ODDS: Route = call(
+    Method::PUT,
+    "/v1/matches/{event}/odds",
+    "set_match_odds",
+    "Feed the fixed odds of several markets of an event",
+    |input| {
+        Ok(BookRequest::SetMatchOdds { event: input.event()?, odds: all(input.json::<SetMatchOdds>()?.markets) }.into())
+    },
+)
+.operator()
+.body::<SetMatchOdds>()
+.answer::<AllOdds>();
 
 pub(super) const OFFER: Route =
     call(Method::GET, "/v1/markets/{market}/offer", "offer", "Get a market's offer and the house's risk", |input| {

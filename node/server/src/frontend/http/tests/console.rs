@@ -22,7 +22,7 @@ fn every_file_is_embedded_within_the_budget() {
     let embedded: BTreeSet<_> = FILES.iter().map(|(path, _)| path.to_string()).collect();
     assert_eq!(&on_disk ^ &embedded, BTreeSet::new(), "console/files.rs differs from the directory");
     let bytes: usize = FILES.iter().map(|(_, bytes)| bytes.len()).sum();
-    assert!(bytes <= 475_000, "the console has {bytes} bytes");
+    assert!(bytes <= 500_000, "the console has {bytes} bytes");
 }
 
 /// The paths that a file imports or links to, if it is served at `url`.

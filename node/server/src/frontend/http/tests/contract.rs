@@ -165,6 +165,13 @@ pub(super) fn body(name: &str) -> Value {
         "set_cap" => json!({"cap": 100_000}),
         "place_ticket" => json!({"account": 7, "legs": [{"market": 99, "runner": 1, "price": 275}], "unit": 100}),
         "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
+        "set_match_odds" => {
+            let mut odds = body("set_odds");
+            odds["market"] = 100_000_001.into();
+            json!({"markets": [odds]})
+        }
+        "set_teams" => json!({"home": "A", "away": "B"}),
+        "approve_all" => json!({"approvals": [1024]}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),
         "set_sportsbook" => json!({"bankroll": 0, "min_stake": 100, "max_return": 1_000}),
         "set_discount" => json!({"discount_bp": 2_500}),
@@ -225,6 +232,7 @@ async fn every_route_answers_as_the_document_says() {
             "dismiss_lost_withdrawal" => 404,
             // The fake keeps its market outside its cell.
             "dismiss_news" => 409,
+            "confirm_result" => 404,
             // `case` comes before `open_case`.
             "approve" | "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,

@@ -104,6 +104,8 @@ impl From<Refusal> for Failure {
             | R::NoStartTime
             | R::MatchBegun
             | R::RelatedMarketChanged
+            | R::ResultPending
+            | R::NamedByRule
             | R::ScoreConflict
             | R::NotAMatch
             | R::OtherTeams

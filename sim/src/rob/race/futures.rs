@@ -1,15 +1,14 @@
-//! What can happen to the event after the league's first moves.
+//! What can happen in a race after the league's first moves.
 
 use std::fmt;
 
 use stakehold_actors::domain::types::{MarketResult, RunnerId};
 
-use super::house::{House, News};
-use crate::rng::Rng;
+use super::{News, Race};
 
 #[derive(Clone, Debug)]
 pub struct Future {
-    pub news: Vec<News>,
+    pub(super) news: Vec<News>,
     /// The placed runners. Without any, the event is void.
     order: Vec<RunnerId>,
     /// The first two tie.
@@ -30,8 +29,8 @@ impl Future {
     }
 }
 
-/// Every result after no news, after each piece of news, and after each two removals, in random order.
-pub fn all(house: &House, rng: &mut Rng) -> Vec<Future> {
+/// Every result after no news, after each piece of news, and after each two removals.
+pub fn all(house: &Race) -> Vec<Future> {
     let news = house.possible_news();
     let mut stories: Vec<Vec<News>> = [Vec::new()].into_iter().chain(news.iter().map(|one| vec![*one])).collect();
     let removals: Vec<News> = news.into_iter().filter(|one| matches!(one, News::Removal(_))).collect();
@@ -53,7 +52,6 @@ pub fn all(house: &House, rng: &mut Rng) -> Vec<Future> {
             futures.push(Future { news: news.clone(), order, is_dead_heat: false });
         }
     }
-    futures.sort_by_cached_key(|_| rng.draw());
     futures
 }
 

@@ -1,0 +1,349 @@
+//! Four eyes: the most that each act can move, and whether that needs a second person.
+
+use std::sync::Arc;
+
+use stakehold_raft::machine::Stamp;
+
+use super::{Cell, accounts::check_amount, acts::payment_of};
+use crate::domain::{
+    command::Command,
+    format,
+    listing::catalogue::MarketUpdate,
+    market::Market,
+    matches::{MatchAction, MatchCall},
+    oversight::{
+        admin::{Actor, AdminCommand, Allowance, Direction, Movement, Policy, Role, StaffId},
+        person::Identity,
+        protection::ProtectionChange::{Exclude, TimeOut},
+    },
+    sportsbook::{BookCommand, Offer},
+    types::{AccountId, EventId, MarketId, MarketStatus, Minor},
+};
+
+/// When a command needs a second person.
+#[derive(Clone, Copy)]
+pub(super) enum Scrutiny {
+    Always(Role),
+    /// Above the payment threshold.
+    Payment(AccountId, Direction, Minor),
+    /// Above the market threshold.
+    Market(MarketId, Minor),
+}
+
+const ALWAYS_TRADER: Scrutiny = Scrutiny::Always(Role::Trader);
+/// Far above any threshold, and low enough to be added to a day's totals.
+const SUM_MAX: i64 = i64::MAX / 4;
+
+impl Cell {
+    /// The role whose approval the command needs, if any.
+    pub(super) fn approver_of(&self, now: Stamp, actor: Actor, scrutiny: Scrutiny, given: Allowance) -> Option<Role> {
+        let solo = |movement| {
+            let here = self.supervised_staff(actor).map(|staff| self.admin.solo.before(now, staff, movement));
+            here.unwrap_or_default() + given.elsewhere
+        };
+        let Policy { payment_threshold, market_threshold, .. } = self.admin.policy;
+        match scrutiny {
+            Scrutiny::Always(role) => Some(role),
+            Scrutiny::Payment(account, direction, amount) => {
+                let total = self.payment_total(now, account, direction, amount, solo(Movement::Payment(direction)))?;
+                (total > given.threshold.unwrap_or(payment_threshold)).then_some(Role::Payments)
+            }
+            Scrutiny::Market(market, amount) => {
+                let total = solo(Movement::Market(market)) + amount;
+                (total > given.threshold.unwrap_or(market_threshold)).then_some(Role::Trader)
+            }
+        }
+    }
+
+    /// Counts a command that has run without approval.
+    pub(super) fn count_solo(&mut self, now: Stamp, actor: Actor, scrutiny: Scrutiny) {
+        if let Some((staff, (movement, amount))) = self.supervised_staff(actor).zip(scrutiny.movement()) {
+            Arc::make_mut(&mut self.admin.solo).count(now, staff, movement, amount);
+        }
+    }
+
+    /// Some rules do not bind the operator's token, which can bet for any account.
+    fn supervised_staff(&self, actor: Actor) -> Option<StaffId> {
+        let Actor::Staff(staff) = actor else { return None };
+        (self.format >= format::OVERSIGHT_SAFEGUARDS).then_some(staff)
+    }
+
+    /// `None` if the policy lets the command run in any case. One that is certain to be refused takes no approver's time.
+    ///
+    /// No match here has a default arm, so every new act must state what it can move.
+    pub(super) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
+        if !self.admin.binds(actor) {
+            return None;
+        }
+        let is_staff = self.supervised_staff(actor).is_some();
+        let is_bounded = is_staff && self.format >= format::BOUNDED_ACTS;
+        let exposing =
+            |id: &MarketId, exposes: &dyn Fn(&Market) -> bool| self.exposing(&[*id], exposes).filter(|_| is_bounded);
+        match command {
+            // The second person who approves a withdrawal, and the provider, move what has been counted here.
+            Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => {
+                payment_of(command).map(|(account, direction, amount)| Scrutiny::Payment(account, direction, amount))
+            }
+            Command::Settle { market, result, .. } | Command::Resettle { market, result, .. }
+                if let Some(pending) = self.pending.get(market) =>
+            {
+                (self.market(*market)?.first_result(result.clone()).ok()? != pending.result).then_some(ALWAYS_TRADER)
+            }
+            // Removing a runner voids its bets, and cannot be undone.
+            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
+                Some(Scrutiny::Market(*market, self.amount_at_stake(*market)?))
+            }
+            Command::Resettle { market, .. } => self.market(*market).map(|_| ALWAYS_TRADER),
+            // It ends the time in which a wrong result can be corrected.
+            Command::Finalise { market } => {
+                let market = self.market(*market).filter(|_| is_bounded)?;
+                (market.settlement() > 0 && !market.finalised()).then_some(ALWAYS_TRADER)
+            }
+            Command::Correct(correction) => {
+                self.check_correction(correction).ok().map(|_| Scrutiny::Always(Role::Risk))
+            }
+            Command::UpdateMarket { market, update, .. } => {
+                self.scrutiny_of_update(self.market(*market).filter(|_| is_staff)?, update, is_bounded)
+            }
+            Command::PutEvent { event, .. } => {
+                let is_renamed = self.event(event.event)?.name != event.name;
+                (is_bounded && is_renamed && self.is_opened_match(event.event)).then_some(ALWAYS_TRADER)
+            }
+            Command::Open { market } => exposing(market, &|market| self.reopens_revealed(now, market)),
+            Command::TurnInPlay { market, bet_delay_s } => {
+                exposing(market, &|market| hastens(now, market, Some(*bet_delay_s)))
+            }
+            Command::Reconcile { market } => exposing(market, &|market| hastens(now, market, None)),
+            Command::SetDelayRules { market, rules } => exposing(market, &|market| {
+                let old = market.delay_rules();
+                old.firm && !rules.firm || rules.fill_or_kill && !old.fill_or_kill
+            }),
+            Command::Match { call, .. } => self.scrutiny_of_match(now, call, is_bounded),
+            Command::Sportsbook(command) => self.scrutiny_of_book(actor, command, is_bounded).filter(|_| is_staff),
+            // A lower commission applies to all of the account's future winnings.
+            Command::SetDiscount { account, discount_bp, .. } => (is_staff
+                && *discount_bp > self.wallets.get(*account)?.discount_bp)
+                .then_some(Scrutiny::Always(Role::Payments)),
+            // These two cannot be shortened, and staff can only tighten the others.
+            Command::Protect { account, change } => {
+                let is_lasting =
+                    is_staff && matches!(change, TimeOut { .. } | Exclude { .. }) && change.validate().is_ok();
+                self.wallets.get(*account).filter(|_| is_lasting).map(|_| Scrutiny::Always(Role::Risk))
+            }
+            Command::Admin(command) => command.role().filter(|_| self.needs_second(now, command)).map(Scrutiny::Always),
+            // Nothing is at stake yet, and customers see a market's terms before they bet.
+            Command::CreateAccount { .. }
+            | Command::CreateMarket { .. }
+            | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. } => None,
+            // These only stop or limit betting, and can be undone.
+            Command::Suspend { .. } | Command::SetCap { .. } => None,
+            // These are not acts.
+            Command::Fund(_)
+            | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::CancelEverywhere { .. }
+            | Command::Execute { .. }
+            | Command::Amend(_)
+            | Command::Cancel { .. }
+            | Command::CancelAll { .. }
+            | Command::SetPersistence { .. }
+            | Command::Marker { .. }
+            | Command::Raise { .. }
+            | Command::TrimJournal { .. }
+            | Command::Step
+            | Command::Login(_)
+            | Command::By(_)
+            | Command::Resting { .. }
+            | Command::Tested { .. }
+            | Command::Decide(_)
+            | Command::OpenCase { .. }
+            | Command::OpenLog { .. } => None,
+        }
+    }
+
+    fn needs_second(&self, now: Stamp, command: &AdminCommand) -> bool {
+        use AdminCommand as A;
+        match *command {
+            // Restricting an account or revoking a key must not wait.
+            A::SetStanding { account, standing } => self.admin.standing(account).is_relaxed_by(standing),
+            A::ReviewCase { case, ref review } => {
+                !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))
+            }
+            A::SetIdentity { account, check, .. } => {
+                check.is_none() && self.admin.people.identity(account) == Identity::Rejected
+            }
+            A::RevokeServiceKey { .. } | A::FeedHeartbeat { .. } | A::Note(_) | A::Claim(_) | A::Allow(..) => false,
+            // It is the second person's act.
+            A::ConfirmResult { .. } => false,
+            A::AddStaff { .. }
+            | A::SetRoles { .. }
+            | A::DisableStaff { .. }
+            | A::Reset { .. }
+            | A::ReleaseHold { .. }
+            | A::SetPolicy(_)
+            | A::SetRules(..)
+            | A::ReopenLog { .. }
+            | A::AddServiceKey { .. }
+            | A::AddCountedKey(..)
+            | A::DismissNews { .. }
+            | A::DismissLostWithdrawal { .. } => true,
+        }
+    }
+
+    /// The most that a result can move.
+    pub(super) fn amount_at_stake(&self, id: MarketId) -> Option<Minor> {
+        let market = self.market(id)?;
+        let bets =
+            if self.format >= format::OVERSIGHT_SAFEGUARDS { market.at_stake() } else { market.summary().matched };
+        Some(bets + self.ticket_risk_peak(id) + self.ticket_stakes.get(&id).copied().unwrap_or_default())
+    }
+
+    /// The most that someone who knows more than the market can take from it: its accounts' money, and the offer's limits.
+    fn amount_exposed(&self, market: &Market) -> Minor {
+        market.put_up() + self.offer_in(market.id()).map_or(Minor::ZERO, |offer| most_risk(market, offer))
+    }
+
+    /// For an act that lays some of these markets open to such a person. They count together, under the first.
+    fn exposing(&self, markets: &[MarketId], exposes: impl Fn(&Market) -> bool) -> Option<Scrutiny> {
+        let markets = markets.iter().filter_map(|id| self.market(*id));
+        let trading = markets.filter(|market| matches!(market.status(), MarketStatus::Open | MarketStatus::Suspended));
+        together(trading.filter(|market| exposes(market)).map(|market| (market.id(), self.amount_exposed(market))))
+    }
+
+    fn is_opened_match(&self, event: EventId) -> bool {
+        let mut markets = self.head.events.get(&event).into_iter().flatten().filter_map(|id| self.market(*id));
+        self.matches.get(&event).is_some() && markets.any(|market| market.status() != MarketStatus::Inactive)
+    }
+
+    fn reopens_revealed(&self, now: Stamp, market: &Market) -> bool {
+        self.revealed.contains(&market.id()) && self.require_may_open(now, market.id()).is_ok()
+    }
+
+    pub(super) fn note_revealed(&mut self, mut markets: Vec<MarketId>) {
+        markets.retain(|id| self.market(*id).is_some_and(|market| market.result().is_none()));
+        if self.format >= format::BOUNDED_ACTS && !markets.is_empty() {
+            Arc::make_mut(&mut self.revealed).extend(markets);
+        }
+    }
+
+    pub(super) fn forget_revealed(&mut self, id: MarketId) {
+        if self.revealed.contains(&id) {
+            Arc::make_mut(&mut self.revealed).remove(&id);
+        }
+    }
+
+    /// With swapped names, an honest person would settle on the wrong runner. With a later start, the market takes bets
+    /// after the real one.
+    fn scrutiny_of_update(&self, market: &Market, update: &MarketUpdate, is_bounded: bool) -> Option<Scrutiny> {
+        let (id, old) = (market.id(), market.definition());
+        self.require_own_names(id, update).ok()?;
+        let renames_event = update.event_name.as_ref().is_some_and(|name| *name != old.event_name);
+        if is_bounded && renames_event && self.is_opened_match(old.event) {
+            return Some(ALWAYS_TRADER);
+        }
+        if renames_event || market.is_renamed_by(update) {
+            let exposed = if is_bounded { self.amount_exposed(market) } else { Minor::ZERO };
+            return Some(Scrutiny::Market(id, self.amount_at_stake(id)?.max(exposed)));
+        }
+        self.exposing(&[id], |market| is_bounded && update.start.is_some_and(|start| postpones(market, start)))
+    }
+
+    fn scrutiny_of_match(&self, now: Stamp, call: &MatchCall, is_bounded: bool) -> Option<Scrutiny> {
+        let (event, markets) =
+            (call.event, self.markets_in(call.event).ok().filter(|_| is_bounded).unwrap_or_default());
+        match call.action {
+            MatchAction::Score { .. } | MatchAction::Void { .. } | MatchAction::Abandon { .. } => {
+                let ruling = self.ruling(event, &call.action).ok()?;
+                let markets = ruling.results.iter().map(|(id, _)| *id).chain(ruling.affected);
+                let stakes = together(markets.filter_map(|id| Some((id, self.amount_at_stake(id)?))));
+                if ruling.is_correction { Some(ALWAYS_TRADER) } else { stakes }
+            }
+            MatchAction::Open => self.exposing(markets, |market| self.reopens_revealed(now, market)),
+            MatchAction::TurnInPlay { bet_delay_s } => {
+                self.exposing(markets, |market| hastens(now, market, bet_delay_s))
+            }
+            // Without a start, a match cannot open at all.
+            MatchAction::Schedule { start, .. } => match self.matches.get(&event) {
+                Some(known) => {
+                    self.exposing(markets, |_| start.is_some_and(|start| start > now) && start > known.start)
+                }
+                None => self.exposing(markets, |market| postpones(market, start)),
+            },
+            MatchAction::Rename { .. } => {
+                (call.validate().is_ok() && self.renamable(event).is_ok() && self.is_opened_match(event))
+                    .then_some(ALWAYS_TRADER)
+            }
+            MatchAction::Create(_) | MatchAction::Suspend => None,
+        }
+    }
+
+    /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
+    fn scrutiny_of_book(&self, actor: Actor, command: &BookCommand, is_bounded: bool) -> Option<Scrutiny> {
+        let within_limits = |id, offer: &Offer| {
+            Some((id, offer.validate().ok().and(self.market(id)).map(|market| most_risk(market, offer))?))
+        };
+        match command {
+            BookCommand::SetOffer { market, offer } => {
+                let offer = offer.as_ref()?;
+                let only_lowers = is_bounded && self.offer_in(*market).is_some_and(|old| offer.only_lowers(old));
+                together(within_limits(*market, offer).filter(|_| !only_lowers))
+            }
+            // Two people have given such a key its role, and approved the limits within which it prices.
+            BookCommand::SetOdds { .. } | BookCommand::SetMatchOdds { .. } if actor.service_key().is_some() => None,
+            BookCommand::SetOdds { .. } | BookCommand::SetMatchOdds { .. } => {
+                let priced = command.odds().filter(|(_, odds)| !is_bounded || !odds.prices.is_empty());
+                together(priced.filter_map(|(market, _)| within_limits(market, self.offer_in(market)?)))
+            }
+            BookCommand::SetTerms(new) => {
+                let old = self.house_terms();
+                (new.bankroll > old.bankroll || new.max_return > old.max_return).then_some(Scrutiny::Always(Role::Risk))
+            }
+            BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => None,
+        }
+    }
+
+    /// What counts against the threshold. `None` for a payment that is certain to be refused, so that it takes no
+    /// approver's time. `solo` is what the actor has paid alone.
+    fn payment_total(
+        &self,
+        now: Stamp,
+        account: AccountId,
+        direction: Direction,
+        amount: Minor,
+        solo: Minor,
+    ) -> Option<Minor> {
+        let wallet = self.wallets.get(account)?;
+        let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
+            && match direction {
+                Direction::Deposit => self.check_deposit_limit(now, account, amount).is_ok(),
+                Direction::Withdrawal => {
+                    amount <= wallet.available() && self.check_holds(now, account, amount, false).is_ok()
+                }
+            };
+        let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
+        is_possible.then(|| earlier.max(solo) + amount)
+    }
+}
+
+/// The markets of one call count together, under the first of them.
+fn together(amounts: impl IntoIterator<Item = (MarketId, Minor)>) -> Option<Scrutiny> {
+    let sum =
+        amounts.into_iter().reduce(|(first, sum), (_, more)| (first, Minor(sum.0.saturating_add(more.0).min(SUM_MAX))));
+    sum.map(|(first, sum)| Scrutiny::Market(first, sum))
+}
+
+fn most_risk(market: &Market, offer: &Offer) -> Minor {
+    Minor((offer.singles_limit + offer.multiples_limit).0 * market.most_winners())
+}
+
+fn postpones(market: &Market, start: Option<u64>) -> bool {
+    market.definition().start.is_some_and(|old| start.is_none_or(|start| start > old))
+}
+
+/// Whether the act shortens the bet delay, or fixes the starting prices before the start.
+fn hastens(now: Stamp, market: &Market, bet_delay_s: Option<u16>) -> bool {
+    let old = market.definition();
+    bet_delay_s.is_some_and(|new| new < old.bet_delay_s)
+        || market.awaits_starting_prices() && old.start.is_some_and(|start| start > now)
+}
