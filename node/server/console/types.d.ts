@@ -8,7 +8,7 @@ type SpTerms = { limit: number | null; liability: number };
 type RunnerSp = { runner: number; near: number | null };
 type Category = { id: number; name: string };
 
-type Role = "trader" | "payments" | "support" | "risk" | "auditor" | "admin";
+type Role = "trader" | "payments" | "support" | "risk" | "auditor" | "admin" | "odds";
 type Scope = "read" | "trade" | "withdraw";
 
 interface Me {
@@ -66,6 +66,8 @@ interface MarketSummary {
   version?: number;
   settled_at?: number;
   finalised?: boolean;
+  /** Only in a market that is read by itself. */
+  pending_result?: PendingResult;
   flags?: { in_play: boolean; persistence: boolean; cross_matching: boolean };
   event_details?: { name: string; sport: Category | null; competition: Category | null; venue: string | null };
 }
@@ -103,6 +105,14 @@ interface Market extends MarketSummary {
   /** Only in the answer to a result or a removal. */
   related_suspended?: number[];
   result: { void: boolean; fractions: { runner: number; numerator: number; denominator: number }[] } | null;
+}
+
+interface PendingResult {
+  result: NonNullable<Market["result"]>;
+  winners: string[];
+  given: number;
+  seconds_left: number | null;
+  stopped: boolean;
 }
 
 interface Score {
@@ -195,3 +205,6 @@ type Child = Node | string | number | false | null | undefined | Child[];
 
 /** Fills `root`. `signal` aborts when the user leaves, and `params` are the groups of the route's pattern. */
 type ConsoleScreen = (root: HTMLElement, signal: AbortSignal, params: string[]) => void;
+
+/** Is told the size of a list's first page, and whether others follow. */
+type OnCount = (size: number, hasMore: boolean) => void;

@@ -118,6 +118,13 @@ class Exchange:
         self.post(f"/markets/{market}/open")
         return market
 
+    def new_match(self, home="Ash", away="Elm"):
+        """The event of an open match, and its markets: the match odds, and over/under 1.5 goals."""
+        event, rules = next(self.ids), [{"rule": "MATCH_ODDS"}, {"rule": "OVER_UNDER", "lines": [1.5]}]
+        fixture = {"home": home, "away": away, "start": "2099-06-01T12:00Z", "markets": rules}
+        self.call("PUT", f"/matches/{event}", json=fixture)
+        return event, [market["market"] for market in self.post(f"/matches/{event}/open")["markets"]]
+
     def bet(self, account, market, side, price, size, runner=1):
         order = {"account": account.id, "runner": runner, "side": side, "price": price, "size": size}
         return self.post(f"/markets/{market}/orders", reference=uuid.uuid4().hex, **order)["orders"][0]

@@ -8,7 +8,7 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from exchange import program, wait_for
+from exchange import money, program, wait_for
 from screens import act, button, go, rows, submit
 
 
@@ -22,6 +22,16 @@ def staff(dev):
 def trade(dev, layer, backer, market, price, size=1_000, runner=1):
     dev.bet(layer, market, "LAY", price, size, runner)
     return dev.bet(backer, market, "BACK", price, size, runner)["order"]
+
+
+def place_ticket(dev, account, market, price):
+    """A single of 10.00 on the first runner."""
+    dev.call("PUT", f"/markets/{market}/offer", json={"singles_limit": 1_000_000, "multiples_limit": 0})
+    odds, prices = dev.get(f"/markets/{market}/odds"), [{"runner": 1, "price": price}]
+    feed = {"epoch": odds["epoch"], "sequence": 1, "prices": prices, "valid_until": int(time.time() + 600) * 1000}
+    dev.call("PUT", f"/markets/{market}/odds", json=feed)
+    legs = [{"market": market, "runner": 1, "price": price}]
+    return dev.post("/tickets", account=account.id, legs=legs, unit=1_000, reference="t")["ticket"]
 
 
 def wallet(dev, account):
@@ -112,7 +122,7 @@ def test_a_debt_holds_the_gain_until_it_is_written_off(dev, staff, visit, inspec
     expect(page.get_by_role("dialog")).to_contain_text("This leaves 80.00 of debt")
     propose(page)
     approve(dev, staff[1])
-    wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 8_000), (91_000, 9_000, 0)))
+    wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 8_000), (92_000, 8_000, 0)))
     assert "80.00" in ctl(dev, staff[0], "corrections", "list")
 
     go(page, "/operator/inbox")
@@ -124,6 +134,83 @@ def test_a_debt_holds_the_gain_until_it_is_written_off(dev, staff, visit, inspec
     wait_for(lambda: (wallet(dev, hedger), wallet(dev, layer)) == ((0, 0, 0), (100_000, 0, 0)))
     assert "Debt written off" in ctl(dev, hedger, "accounts", "activity")
     assert dev.get("/audit")["conserved"]
+
+
+def test_a_debtors_hedge_is_added_to_the_correction(dev, staff, visit, inspect):
+    layer, third, hedger = dev.new_account(), dev.new_account(), dev.new_account(funds=1_000)
+    market = dev.new_market(non_runners="NONE", commission_bp=0)
+    back = trade(dev, layer, hedger, market, 1_000)
+    dev.bet(third, market, "BACK", 1_000, 1_000)
+    hedge = dev.bet(hedger, market, "LAY", 1_000, 1_000)["order"]
+
+    page = visit(dev, f"/operator/markets/{market}", staff[0])
+    button(page, f"Void order {back}").click()
+    expect(rows(page, "Hedges")).to_contain_text([f"Order {hedge}Account {third.id}10.00"])
+    inspect(page, "correction-hedge")
+    button(page, f"Void too: order {hedge}").click()
+    expect(page.get_by_role("dialog")).to_contain_text("2 matched bets over 20.00")
+    expect(page.get_by_role("dialog")).not_to_contain_text("debt")
+    propose(page)
+    approve(dev, staff[1])
+    wait_for(lambda: [wallet(dev, who) for who in (hedger, layer, third)] == [(1_000, 0, 0), *[(100_000, 0, 0)] * 2])
+
+
+def test_a_debt_cannot_be_written_off_before_the_result(dev, staff, visit):
+    layer, third, hedger = dev.new_account(), dev.new_account(), dev.new_account(funds=1_000)
+    market = dev.new_market(non_runners="NONE", commission_bp=0, event_name="Unfinished")
+    back = trade(dev, layer, hedger, market, 1_000)
+    dev.bet(third, market, "BACK", 1_000, 1_000)
+    dev.bet(hedger, market, "LAY", 1_000, 1_000)
+    page = visit(dev, f"/operator/markets/{market}", staff[0])
+    button(page, f"Void order {back}").click()
+    propose(page)
+    approve(dev, staff[1])
+
+    go(page, "/operator/cases")
+    expect(rows(page, "Debts")).to_contain_text(["Unfinished · Winner"])
+    expect(rows(page, "Debts")).to_contain_text(["80.00Awaits the result"])
+    go(page, "/operator/inbox")
+    expect(page.get_by_text("No debt can be written off.")).to_be_visible()
+    dev.post(f"/markets/{market}/settle", winners=[1])
+    button(page, f"Write off the debt of account {hedger.id}").click()
+    propose(page, action="Write off")
+    approve(dev, staff[1])
+
+
+def test_a_span_of_an_event_voids_bets_and_tickets_in_all_its_markets(dev, staff, visit, inspect):
+    layer, backer = dev.new_account(), dev.new_account()
+    _, markets = dev.new_match("Spanning", "Elm")
+    for market in markets:
+        trade(dev, layer, backer, market, 300)
+    ticket = place_ticket(dev, backer, markets[1], 200)
+
+    page = visit(dev, f"/operator/markets/{markets[0]}", staff[0])
+    ends = [time.strftime("%Y-%m-%dT%H:%M", time.localtime(time.time() + shift)) for shift in (-120, 120)]
+    act(page, "Void a span in all markets", "Preview", dict(zip(("First second", "Last second"), ends, strict=True)))
+    expect(rows(page, "Tickets")).to_contain_text([f"Ticket {ticket}10.00"])
+    expect(page.get_by_role("dialog")).to_contain_text("2 matched bets over 20.00")
+    inspect(page, "correction-span")
+    propose(page)
+    second = visit(dev, "/operator/inbox", staff[1])
+    expect(rows(second, "Approvals")).to_contain_text(["Void a span of an eventSpanning v Elm, bets and tickets from "])
+    button(second, "Approve").click()
+    expect(rows(second, "Tickets")).to_have_count(1)
+    submit(second, "Approve")
+    wait_for(lambda: wallet(dev, backer) == wallet(dev, layer) == (100_000, 0, 0))
+
+
+def test_the_preview_shows_what_the_house_bears_of_a_cross_match(dev, staff, visit):
+    market = dev.new_market(flags={"cross_matching": True})
+    small = dev.bet(dev.new_account(), market, "BACK", 185, 333, runner=2)["order"]
+    dev.bet(dev.new_account(), market, "BACK", 185, 10_000, runner=2)
+    dev.bet(dev.new_account(), market, "BACK", 216, 5_000)
+    fix = {"kind": "void_bets", "market": market, "orders": [small]}
+    preview = staff[0].post("/correction-previews", fix=fix)
+    assert preview["house_least"] or preview["house_most"]
+
+    page = visit(dev, f"/operator/markets/{market}", staff[0])
+    button(page, f"Void order {small}").click()
+    expect(page.get_by_role("dialog")).to_contain_text(f"cross-matches: {money(preview['house_least'], signed=True)}")
 
 
 def test_a_late_non_runner_and_its_factor_are_entered_at_the_runner(dev, staff, visit):
@@ -142,12 +229,7 @@ def test_a_late_non_runner_and_its_factor_are_entered_at_the_runner(dev, staff, 
 
 def test_a_ticket_is_repriced_on_its_customers_page(dev, staff, visit):
     account, market = dev.new_account(), dev.new_market()
-    dev.call("PUT", f"/markets/{market}/offer", json={"singles_limit": 1_000_000, "multiples_limit": 0})
-    odds, prices = dev.get(f"/markets/{market}/odds"), [{"runner": 1, "price": 2_750}]
-    feed = {"epoch": odds["epoch"], "sequence": 1, "prices": prices, "valid_until": int(time.time() + 600) * 1000}
-    dev.call("PUT", f"/markets/{market}/odds", json=feed)
-    legs = [{"market": market, "runner": 1, "price": 2_750}]
-    ticket = dev.post("/tickets", account=account.id, legs=legs, unit=1_000, reference="t")["ticket"]
+    ticket = place_ticket(dev, account, market, 2_750)
 
     page = visit(dev, f"/operator/accounts/{account.id}", staff[0])
     button(page, "Tickets").click()

@@ -1,9 +1,11 @@
 """The inbox, and the bets of a customer, of a market and of a case."""
 
 import json
+import re
 import subprocess
 import time
 
+import pytest
 from playwright.sync_api import expect
 
 from exchange import program
@@ -24,9 +26,11 @@ def test_staff_go_from_the_inbox_to_a_cases_bets_its_customer_and_its_market(clu
     leaves = [{key: fill[key] for key in ("cell", "sequence")} for fill in fills if fill["data"]["account"] == account.id]
     cluster.new_case(account, rule="late_betting", leaves=leaves)
 
-    page = visit(cluster, "/", cluster.new_staff("analyst", "risk"))
+    page = visit(cluster, "/", cluster.new_staff("analyst", "risk", "payments", "trader"))
     expect(rows(page, "Payments")).to_contain_text(["43.21"])
     expect(rows(page, "Overdue markets")).to_contain_text(["Ash v Elm"])
+    for title in "Requested payments 1", "Open cases 1", "Overdue for a result 1":
+        expect(page.get_by_role("heading", name=title, exact=True)).to_be_visible()
     inspect(page, "inbox")
     page.get_by_role("link", name="Late betting").click()
     expect(rows(page, "Cited bets")).to_contain_text(["Back 10.00 at 3.00", "Back 10.00 at 2.50"])
@@ -50,3 +54,18 @@ def test_staff_go_from_the_inbox_to_a_cases_bets_its_customer_and_its_market(clu
     tabs(page).filter(has_text="Cluster").click()
     page.set_viewport_size({"width": 1440, "height": 900})
     expect(tabs(page)).to_have_text(["Overview", "Nodes", "Members", "Forecast", "Settings", "Business", "API"])
+
+
+@pytest.mark.parametrize(
+    ("role", "titles"),
+    [
+        ("auditor", []),
+        ("trader", ["Overdue for a result"]),
+        ("risk", ["Open cases", "Debts from corrections"]),
+        ("payments", ["Withdrawals to approve", "Requested payments", "Withdrawals being sent"]),
+    ],
+)
+def test_the_inbox_has_only_the_queues_that_a_role_decides(cluster, visit, role, titles):
+    page = visit(cluster, "/operator/inbox", cluster.new_staff(f"only-{role}", role))
+    expect(page.locator("main h2")).to_have_text([re.compile(f"^{title}") for title in ("Approvals", *titles)])
+    expect(page.get_by_role("alert")).to_have_count(0)

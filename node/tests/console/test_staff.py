@@ -114,6 +114,23 @@ def test_a_service_key_is_made_named_in_the_acts_and_revoked(cluster, visit):
     assert not cluster.accepts(key)
 
 
+@pytest.mark.usefixtures("unwatched")
+def test_the_role_odds_is_given_to_a_key_and_lets_a_person_feed_prices(cluster, visit):
+    page = visit(cluster, "/operator/staff")
+    button(page, "New key").click()
+    page.get_by_role("checkbox", name=re.compile("^Odds")).check()
+    submit(page, "Create key", {"Name": "prices"})
+    assert Exchange(cluster.urls, take_secret(page)).get("/me")["roles"] == ["odds"]
+
+    market = cluster.new_market()
+    cluster.call("PUT", f"/markets/{market}/offer", json={"singles_limit": 10_000, "multiples_limit": 0})
+    page = visit(cluster, f"/operator/markets/{market}", cluster.new_staff("pricer", "odds"))
+    expect(page.locator("main button")).to_have_text(["Feed prices"])
+    act(page, "Feed prices", "Send prices", {"Home": "1.80"})
+    expect(page.get_by_label("Risk by runner")).to_contain_text("1.80")
+    expect(page.get_by_role("alert")).to_have_count(0)
+
+
 def test_the_operator_changes_the_mode_of_four_eyes_and_an_empty_rest_stays(cluster, visit):
     page = visit(cluster, "/operator/staff")
     for mode, for_staff in ("Not required", False), ("Required of staff and keys", True):

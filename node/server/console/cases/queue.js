@@ -3,6 +3,8 @@
 import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, word } from "../core/format.js";
+import { watch } from "../core/store.js";
+import { heldDebts } from "../staff/corrections.js";
 import { accountLink, gapWarning, marketLink } from "../staff/deeds.js";
 import { badge, button, chip, heading, link } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
@@ -19,10 +21,13 @@ export const caseBadge = ({ status }) => badge(word(status), TONES[status]);
 export const subject = ({ account, market }) =>
   (account != null ? accountLink(account) : market != null ? marketLink(market) : "The cluster");
 
-/** @param {AbortSignal} signal @param {{ status?: string, account?: string }} query @param {string} none */
-export function caseList(signal, query, none) {
+/**
+ * @param {AbortSignal} signal @param {{ status?: string, account?: string }} query @param {string} none
+ * @param {OnCount} [onCount]
+ */
+export function caseList(signal, query, none, onCount) {
   let complete = true;
-  return pagedResource(signal, async (cursor) => {
+  const list = pagedResource(signal, async (cursor) => {
     const page = await get("/cases", { ...query, cursor, limit: PAGE_ROWS });
     complete = page.complete;
     return { rows: page.cases, next: page.next };
@@ -32,11 +37,13 @@ export function caseList(signal, query, none) {
       ["Case", (row) => [
         link(h("b", "", word(row.rule)), `#/operator/cases/${row.case}`), h("small", "muted", dateTime(row.opened)),
       ], "nowrap"],
-      ["About", subject, "nowrap"],
+      ["About", subject],
       ["Evidence", (row) => row.summary, "wide anywhere"],
       ["Status", (row) => [caseBadge(row), row.held && h("small", "", "Withdrawals held")]],
     ],
-  })]).element;
+  })], onCount);
+  watch(signal, list.redraw);
+  return list.element;
 }
 
 /** @type {ConsoleScreen} */
@@ -51,5 +58,5 @@ export function casesScreen(root, signal) {
   }
   show();
   root.append(heading("Cases", "Suspected fraud, newest first.", button("Refresh", () => show())),
-    h("section", "card", chips, results));
+    h("div", "stack", h("section", "card", chips, results), heldDebts(signal)));
 }

@@ -6,6 +6,7 @@ import { store } from "./store.js";
 /** @type {Record<Role, string>} */
 export const ROLES = {
   trader: "Creates, runs and settles markets; sets fixed odds",
+  odds: "Sends fixed odds; a key cannot without it",
   payments: "Deposits, withdrawals and discounts",
   support: "Resets logins, ends sessions, revokes keys, lowers limits",
   risk: "Caps, limits, blocks, holds, cases and the bankroll",
@@ -27,3 +28,5 @@ export function may(right) {
   const kind = staff != null ? "staff" : account == null ? "operator" : scopes ? "key" : "account";
   return [kind, ...roles].some((name) => holders[right]?.includes(name));
 }
+
+export const maySendOdds = () => may("runMarkets") || store.me.roles.includes("odds");

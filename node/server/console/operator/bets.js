@@ -50,7 +50,8 @@ export function marketBets(signal, market) {
     list.refresh();
   }
   watch(signal, list.redraw);
-  return card("Bets, oldest first", list.element, voidSpanButton(Number(market), done), button("Refresh", done));
+  return card("Bets, oldest first", list.element,
+    voidSpanButton({ market: Number(market) }, done), button("Refresh", done));
 }
 
 /**

@@ -38,7 +38,9 @@ export function linesInWords(runners) {
   const closest = runners.slice(0, 2).flatMap((side) => paid.filter(({ selection }) => selection === side.selection)
     .sort((a, b) => ((a.handicap ?? 0) - (b.handicap ?? 0)) * (isOver(side) ? -1 : 1)).slice(0, 1));
   const words = closest.map(({ name, line_result }) => `${name} ${line_result === "WON" ? "wins" : "wins half"}.`);
-  const pushed = runners.find(({ line_result }) => line_result === "PUSH");
-  const rest = [pushed && `${pushed.name} is a push.`, words.length && "Easier lines win."];
+  const pushed = runners.filter(({ line_result }) => line_result === "PUSH");
+  // A score pushes one line at most, and an abandonment all that it leaves undecided.
+  const rest = pushed.length > 2 ? [words.length && "Easier lines win.", `${pushed.length / 2} lines are void.`]
+    : [pushed.length && `${pushed[0].name} is a push.`, words.length && "Easier lines win."];
   return [...words, ...rest].filter(Boolean).join(" ");
 }

@@ -4,11 +4,12 @@ import { get, send, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { dateTime, money, odds, percent, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
-import { may } from "../core/rights.js";
+import { may, maySendOdds } from "../core/rights.js";
 import { offerCards } from "../sportsbook/offer.js";
 import { nonRunnerButton } from "../staff/corrections.js";
+import { restText, winnersText } from "../trading/score.js";
 import { checkboxes, parsePercent } from "../ui/controls.js";
-import { decimalInput, field, openForm } from "../ui/dialog.js";
+import { decimalInput, field, openForm, showFailure } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
@@ -17,7 +18,7 @@ import { stateBadge } from "./markets.js";
 import { matchCard } from "./match.js";
 import { openNewMarket } from "./new-market.js";
 import { otherMarkets, sameRunner, showSuspended } from "./related.js";
-import { confirmResult, inWords, openResult } from "./result.js";
+import { confirmButton, confirmResult, inWords, openResult, readResults } from "./result.js";
 
 const POLL_MS = 1000;
 const STATES = {
@@ -106,30 +107,32 @@ function openFinalise(market, result, done) {
     action: "Finalise",
     danger: true,
     body: [notice(inWords(market, result)), h("p", "", "A final result can never be corrected.")],
-    submit: () => send("POST", `/markets/${market.market}/finalise`).then(done),
+    explained: true,
+    submit: (_, options) => send("POST", `/markets/${market.market}/finalise`, {}, options).then(done),
   });
 }
 
 /** @param {Market} market @param {() => void} done */
 function actions(market, done) {
-  const { status, result } = market;
-  const trading = status === "OPEN" || status === "SUSPENDED";
+  const { status, result, pending_result: pending } = market;
+  const given = result ?? pending?.result;
+  const trading = !given && status !== "INACTIVE";
   const change = status === "OPEN" ? "suspend" : "open";
   /** @param {string} label @param {() => void} act */
   const action = (label, act) => button(label, act, { "data-key": label });
   // Sent once: a late retry could undo a later change.
-  const toggle = button(word(change), () => send("POST", `/markets/${market.market}/${change}`).then(done, toastError),
+  const toggle = button(word(change), () => send("POST", `/markets/${market.market}/${change}`).then(done, showFailure),
     { class: "button primary", "data-key": change });
   return [
     status === "OPEN" && toggle,
     trading && !market.in_play && market.flags?.in_play !== false
       && action("Turn in play", () => openInPlay(market, done)),
     trading && market.reconciliation === "PENDING" && action("Reconcile", () => openReconcile(market, done)),
-    (trading || result) && action(result ? "Correct" : "Settle", () => openResult(market, done).catch(toastError)),
-    !result?.void && action("Void", () => confirmResult(market, { void: true, fractions: [] }, done)),
+    (trading || given) && action(given ? "Correct" : "Settle", () => openResult(market, done).catch(toastError)),
+    !given?.void && action("Void", () => confirmResult(market, { void: true, fractions: [] }, done)),
     result && action("Finalise", () => openFinalise(market, result, done)),
     // Away from Suspend, so that a click just after the market suspends itself does not reopen it.
-    !result && status !== "OPEN" && toggle,
+    !given && status !== "OPEN" && toggle,
   ];
 }
 
@@ -172,20 +175,24 @@ function facts(market) {
   }).map(([name, value]) => (value ? h("div", "fact", h("dt", "muted", name), h("dd", "", value)) : null)));
 }
 
-/** @param {Market} market @param {() => void} done */
-function page(market, done) {
-  const { event, event_name, finalised, result } = market;
+/** @param {Market} market @param {PendingMarket[]} resting Its row, if it has one. @param {() => void} done */
+function page(market, resting, done) {
+  const { event, event_name, finalised, result, pending_result: pending } = market;
+  const state = finalised ? "The result cannot change." : pending ? restText(pending) : STATES[market.status];
   return [
     heading(event_name || market.name, `${market.name} · Market ${market.market}`,
       may("runMarkets") && Number.isSafeInteger(event)
         && button("Add market", () => openNewMarket({ event, name: event_name })),
       h("a", { class: "button", href: `#/markets/${market.market}` }, "View prices")),
     h("div", "card pad row spread lifecycle",
-      h("p", "row", stateBadge(market), finalised ? "The result cannot change." : STATES[market.status]),
+      h("p", "row", stateBadge(market), state),
       h("div", "row", may("runMarkets") && !finalised && actions(market, done))),
+    pending && notice([market.winners ? inWords(market, pending.result) : winnersText(pending, Infinity),
+      confirmButton("Confirm", resting, done)], "warn"),
     result && notice(inWords(market, result), "good"),
     h("div", "main-and-side", card("Runners", runnerTable(market, done)), card("Details", facts(market),
-      may("runMarkets") && !result && button("Delay rules", () => openDelayRules(market).catch(toastError)))),
+      may("runMarkets") && !result && !pending
+        && button("Delay rules", () => openDelayRules(market).catch(toastError)))),
   ];
 }
 
@@ -195,11 +202,17 @@ export function manageMarketScreen(root, signal, [id]) {
     view.refresh();
   }
   const whole = h("div");
-  const view = resource(signal, () => get(`/markets/${id}`), (market) => {
+  async function load() {
+    /** @type {Market} */
+    const market = await get(`/markets/${id}`);
+    const results = market.pending_result ? (await readResults()).results : [];
+    return { market, resting: results.filter((row) => row.market === market.market) };
+  }
+  const view = resource(signal, load, ({ market, resting }) => {
     if (!whole.firstChild && Number.isSafeInteger(market.event)) whole.append(matchCard(signal, market.event));
-    return page(market, done);
+    return page(market, resting, done);
   }, POLL_MS);
   root.append(view.element, whole);
-  if (may("readSportsbook")) root.append(offerCards(signal, id));
+  if (may("readSportsbook") || maySendOdds()) root.append(offerCards(signal, id));
   if (may("readAccounts") || may("runMarkets")) root.append(marketBets(signal, id));
 }

@@ -5,12 +5,15 @@ import { h } from "../core/dom.js";
 import { dateTime, money } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { every } from "../core/tasks.js";
+import { fullName } from "../sportsbook/names.js";
+import { gapWarning, readStaff } from "../staff/deeds.js";
 import { searchCard } from "../ui/controls.js";
 import { Finder } from "../ui/finder.js";
 import { badge, button, chip, heading, link, statusBadge } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { openNewMarket } from "./new-market.js";
+import { pendingTable, readResults } from "./result.js";
 
 const PAGE_ROWS = 50;
 const POLL_MS = 3000;
@@ -58,6 +61,15 @@ function history(signal, text) {
   return view.element;
 }
 
+/** @param {AbortSignal} signal @param {string} text */
+function pending(signal, text) {
+  const matches = (/** @type {MarketName} */ row) => fullName(row).toLowerCase().includes(text.toLowerCase());
+  /** @type {ReturnType<typeof resource>} */
+  const view = resource(signal, () => Promise.all([readResults(), readStaff()]), ([{ results, complete }, staff]) =>
+    [gapWarning(complete), pendingTable(results.filter(matches), staff, view.refresh)], POLL_MS);
+  return view.element;
+}
+
 /** @type {ConsoleScreen} */
 export function manageMarketsScreen(root, signal) {
   const create = may("runMarkets") && button("New market", () => openNewMarket(), { class: "button primary" });
@@ -65,12 +77,14 @@ export function manageMarketsScreen(root, signal) {
   /** @param {AbortSignal} shown @param {string} text @param {string} filter */
   function list(shown, text, filter) {
     if (filter === "All") return history(shown, text);
+    if (filter === "Result pending") return pending(shown, text);
     Object.assign(finder.choice, { text, cursors: [] });
     const view = resource(shown, () => finder.load({ ...FILTERS[filter], limit: PAGE_ROWS }), (found) =>
       [h("div", "stack pad", finder.picker(found)), marketTable(found.markets, finder), finder.pager(found)], POLL_MS);
     finder.onchange = view.refresh;
     return view.element;
   }
+  const filters = [...Object.keys(FILTERS), ...(may("readResults") ? ["Result pending"] : []), "All"];
   root.append(heading("Markets", create && "Choose a market to run or settle it.", create),
-    searchCard(signal, "Search markets", [...Object.keys(FILTERS), "All"], list));
+    searchCard(signal, "Search markets", filters, list));
 }

@@ -1,12 +1,17 @@
-// Enters a market's result, and says in words what it means before it is sent.
+// Enters a market's result, says in words what it means before it is sent, and confirms results that rest.
 
-import { write } from "../core/api.js";
+import { get, write } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { money, plural } from "../core/format.js";
+import { messageOf, money, plural } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
+import { may } from "../core/rights.js";
+import { fullName } from "../sportsbook/names.js";
+import { actorName } from "../staff/deeds.js";
+import { restText, winnersText } from "../trading/score.js";
 import { select } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
-import { notice } from "../ui/parts.js";
+import { button, link, notice, toast } from "../ui/parts.js";
+import { table } from "../ui/table.js";
 import { linesInWords } from "./lines.js";
 import { otherMarkets, sameRunner, showSuspended } from "./related.js";
 
@@ -74,7 +79,8 @@ function finishingOrder(rows) {
  * @param {string} [also] The names of the other markets that the order settles.
  */
 export function confirmResult(market, result, done, order, also) {
-  const previous = market.result;
+  const { result: previous, pending_result: pending } = market;
+  const payout = may("operate") ? "at once" : "after the result's rest, or when a second person has agreed";
   openForm({
     title: previous ? "Confirm the correction" : "Confirm the result",
     action: "Confirm",
@@ -85,9 +91,10 @@ export function confirmResult(market, result, done, order, also) {
       order && h("p", "", `In order: ${order.map((tied) => tied.map(({ name }) => name).join(" = ")).join(", ")}.`),
       also && notice(`This also settles ${also}.`, "warn"),
       previous && h("p", "", `This replaces: ${inWords(market, previous)}`),
+      pending && h("p", "", `This replaces the pending result. ${winnersText(pending)}.`),
       h("p", "", previous
         ? "The earlier payout is reversed. What an account cannot repay becomes debt."
-        : "The market closes, unmatched orders lapse and accounts are paid at once."),
+        : `Betting ends, unmatched orders lapse and accounts are paid ${payout}.`),
     ],
     explained: true,
     async submit(reference, options) {
@@ -140,5 +147,72 @@ export async function openResult(market, done) {
       if (all.checked && (order?.flat().length ?? 0) < paid) throw new Error(`Mark the first ${paid} runners.`);
       confirmResult(market, { void: false, fractions }, done, order, all.checked ? also : "");
     },
+  });
+}
+
+/** @returns {Promise<PendingResults>} Empty for those who may not read them. */
+export const readResults = async () =>
+  (may("readResults") ? get("/pending-results") : { results: [], wrong: [], complete: true });
+
+/**
+ * Pays the results one by one. A confirmation does not name its result, so this checks that none has been replaced.
+ * @param {PendingMarket[]} shown @param {() => void} done
+ */
+function openConfirmation(shown, done) {
+  openForm({
+    title: `Confirm ${plural(shown.length, "result")}`,
+    action: "Confirm and pay",
+    danger: true,
+    explained: true,
+    body: [
+      shown.map((row) => h("div", "notice deed", h("b", "", winnersText(row.pending_result, Infinity)),
+        h("p", "", `${fullName(row)} · ${money(row.at_stake)} at stake`))),
+      h("p", "", "Check with a source of your own. Accounts are paid at once."),
+    ],
+    async submit(_, options) {
+      const { results, complete } = await readResults();
+      if (!complete) throw new Error("A cell did not answer. Try again.");
+      const replaced = shown.find(({ market, pending_result: { given } }) =>
+        results.some((now) => now.market === market && now.pending_result.given !== given));
+      if (replaced) throw new Error(`${replaced.name} has another result now. Close this form and check it.`);
+      for (const [paid, { market, name }] of shown.entries()) {
+        await write("POST", `/markets/${market}/confirm`, {}, options).catch((error) => {
+          throw new Error(`${name}: ${messageOf(error)} ${paid} of ${shown.length} confirmed.`);
+        });
+      }
+      toast("Confirmed.");
+      done();
+    },
+  });
+}
+
+/**
+ * Confirms those of the rows that the caller can, if there are any.
+ * @param {string} label @param {PendingMarket[]} rows @param {() => void} done
+ */
+export function confirmButton(label, rows, done) {
+  const own = rows.filter((row) => row.can_confirm);
+  return own.length > 0 && button(label, () => openConfirmation(own, done), { "data-key": "confirm" });
+}
+
+/** @param {MarketName} row */
+export const manageLink = (row) => link(fullName(row), `#/operator/markets/${row.market}`);
+
+/** @param {PendingMarket[]} rows @param {StaffName[]} staff @param {() => void} done */
+export function pendingTable(rows, staff, done) {
+  /** @param {PendingMarket} row */
+  function actions(row) {
+    const all = rows.filter(({ event, can_confirm }) => event === row.event && can_confirm);
+    return h("div", "row end", confirmButton("Confirm", [row], done),
+      all.length > 1 && all[0] === row && confirmButton(`Confirm all ${all.length}`, all, done));
+  }
+  return table({
+    label: "Pending results", rows, key: ({ market }) => market, none: "No result is pending.",
+    columns: [
+      ["Market", (row) => [manageLink(row), h("small", "muted", "By ", actorName(row.giver, staff))], "name-cell"],
+      ["Result", ({ pending_result: it }) => [winnersText(it), h("small", "ink-warn", restText(it))], "name-cell"],
+      ["At stake", (row) => money(row.at_stake), "num wide"],
+      ["", actions],
+    ],
   });
 }

@@ -86,6 +86,10 @@ interface Audit extends Record<LedgerClass, number> {
 type AccountSummary = Pick<Account, "account" | "name" | "available" | "in_markets" | "owed">;
 type SportingEvent = { event: number; name: string; sport?: Category | null };
 type MarketResult = NonNullable<Market["result"]> & { score?: Score };
+type MarketName = Pick<MarketSummary, "market" | "event" | "event_name" | "name">;
+type PendingMarket = MarketName & { pending_result: PendingResult; giver: Actor; at_stake: number; can_confirm: boolean };
+type WrongResult = MarketName & { due: MarketResult; winners: string[] };
+type PendingResults = { results: PendingMarket[]; wrong: WrongResult[]; complete: boolean };
 
 type MinuteLoad = Record<"commands" | "requests" | "connections", number>;
 type ForecastMinute = { at: number; actual: MinuteLoad | null; forecast: MinuteLoad | null };

@@ -102,15 +102,15 @@ function reconciliationCard(signal) {
 
 /**
  * Payments with the buttons that the caller's roles allow.
- * @param {AbortSignal} signal @param {{ status?: string }} query @param {string} none
+ * @param {AbortSignal} signal @param {{ status?: string }} query @param {string} none @param {OnCount} [onCount]
  */
-export function paymentQueue(signal, query, none, path = "/payments") {
+export function paymentQueue(signal, query, none, path = "/payments", onCount) {
   const list = paymentList(signal, path, query, none, [
     ["Account", (row) => accountLink(row.account), "nowrap"],
     ["Provider", (row) => [row.by_staff ? "Staff" : word(row.provider),
       h("small", "muted anywhere", (!row.by_staff && row.provider_id) || row.id)], "wide"],
     ["", (row) => reviewButtons(row, () => list.refresh())],
-  ]);
+  ], onCount);
   return list.element;
 }
 

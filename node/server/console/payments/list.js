@@ -25,9 +25,9 @@ const status = ({ status: name, refunded, disputed }) => [
 
 /**
  * @param {AbortSignal} signal @param {string} path @param {{ status?: string }} query @param {string} none
- * @param {import("../ui/table.js").Column<Payment>[]} more The last columns.
+ * @param {import("../ui/table.js").Column<Payment>[]} more The last columns. @param {OnCount} [onCount]
  */
-export function paymentList(signal, path, query, none, more) {
+export function paymentList(signal, path, query, none, more, onCount) {
   const list = pagedResource(signal, async (cursor) => {
     const { payments, next } = await get(path, { ...query, cursor, limit: PAGE_ROWS });
     return { rows: payments, next };
@@ -39,7 +39,7 @@ export function paymentList(signal, path, query, none, more) {
       ["Status", status],
       ...more,
     ],
-  }));
+  }), onCount);
   every(signal, POLL_MS, list.refresh);
   return list;
 }

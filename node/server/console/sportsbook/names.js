@@ -1,37 +1,47 @@
-// The names of markets and runners, which odds and tickets lack. Each market is read once, when it is first drawn.
+// The names of events, markets and runners, which odds, tickets and acts lack. Each is read when it is first drawn.
 
-import { get, sleep } from "../core/api.js";
+import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { changed } from "../core/store.js";
 
 const READS_MAX = 3;
-const MARKETS_MAX = 1000;
+const ENTRIES_MAX = 1000;
 const RETRY_MS = 3000;
 
-/** @type {Map<number, Market | undefined>} A market without a value is being read, or its read has just failed. */
-const markets = new Map();
+/** @type {Map<string, { body?: any, at: number }>} By path, with the time of the last read. */
+const entries = new Map();
 let reads = 0;
 
-/** @param {number} id */
-async function read(id) {
-  if (markets.size >= MARKETS_MAX) markets.delete(markets.keys().next().value);
-  markets.set(id, undefined);
+/** @param {string} path */
+async function read(path) {
+  const entry = entries.get(path) ?? { at: 0 };
+  if (entries.size >= ENTRIES_MAX) entries.delete(entries.keys().next().value);
+  entries.set(path, Object.assign(entry, { at: Infinity }));
   reads++;
-  const market = await get(`/markets/${id}`).catch(() => undefined);
+  entry.body = await get(path).catch(() => entry.body);
+  entry.at = Date.now();
   reads--;
-  markets.set(id, market);
   changed();
-  if (!market) sleep(RETRY_MS).then(() => markets.delete(id));
 }
 
 /**
- * The market, if it is known. Otherwise a later frame will have it.
- * @param {number} id
+ * The body, if it is known. Otherwise a later frame will have it.
+ * @param {string} path @param {number} ageMsMax After this time it is read again.
  */
-export function marketOf(id) {
-  if (!markets.has(id) && reads < READS_MAX) read(id);
-  return markets.get(id);
+function known(path, ageMsMax) {
+  const { body, at = 0 } = entries.get(path) ?? {};
+  if (reads < READS_MAX && Date.now() - at > (body ? ageMsMax : RETRY_MS)) read(path);
+  return body;
 }
+
+/** @param {number} id @returns {Market | undefined} */
+export const marketOf = (id, ageMsMax = Infinity) => known(`/markets/${id}`, ageMsMax);
+
+/** @param {string} id @param {number} ageMsMax @returns {Match | undefined} */
+export const eventOf = (id, ageMsMax) => known(`/matches/${id}`, ageMsMax);
+
+/** @param {{ event_name: string, name: string }} market */
+export const fullName = ({ event_name, name }) => [event_name, name].filter(Boolean).join(" · ");
 
 /** @param {{ market: number, runner: number }} leg */
 export const runnerName = ({ market, runner }) =>
@@ -40,7 +50,7 @@ export const runnerName = ({ market, runner }) =>
 /** @param {{ market: number, runner: number }} leg */
 export function legName(leg) {
   const market = marketOf(leg.market);
-  const where = market ? [market.event_name, market.name].filter(Boolean).join(" · ") : `Market ${leg.market}`;
+  const where = market ? fullName(market) : `Market ${leg.market}`;
   return h("div", "grow anywhere", h("b", "", runnerName(leg)), h("small", "muted", where));
 }
 

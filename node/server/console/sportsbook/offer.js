@@ -3,7 +3,7 @@
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { money, odds, percent, plural } from "../core/format.js";
-import { may } from "../core/rights.js";
+import { may, maySendOdds } from "../core/rights.js";
 import { fact } from "../security/login.js";
 import { button, card, empty, link, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
@@ -68,7 +68,7 @@ function cards(listing, done) {
   if (!offer && !risks.length) return terms;
   const prices = h("div", "", withheld && notice(withheld.message, "warn"), riskTable(listing));
   return h("div", "main-and-side", card("Sportsbook prices and risk", prices,
-    mayChange && offer && !offer.derived && button("Feed prices", () => openFeed(market, quotes, done))), terms);
+    maySendOdds() && offer && !offer.derived && button("Feed prices", () => openFeed(market, quotes, done))), terms);
 }
 
 /** @param {AbortSignal} signal @param {string} market */

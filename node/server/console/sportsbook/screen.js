@@ -4,6 +4,7 @@ import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { odds, startTime } from "../core/format.js";
 import { changed, store, watch } from "../core/store.js";
+import { followPending, pendingText } from "../trading/score.js";
 import { Finder } from "../ui/finder.js";
 import { button, card, empty, loading, statusBadge } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
@@ -52,7 +53,7 @@ export function sportsbookScreen(root, signal) {
   async function load() {
     try {
       const offered = await read();
-      prices = offered.prices;
+      [prices, shown] = [offered.prices, offered.rows];
       return offered;
     } catch (error) {
       prices = null;
@@ -61,10 +62,13 @@ export function sportsbookScreen(root, signal) {
       changed();
     }
   }
+  /** @type {Offered[]} */
+  let shown = [];
+  const withPending = followPending(signal, () => shown);
   const list = resource(signal, load, ({ rows, found }) => [
     finder.picker(found, finder.inPlayChip()),
-    section("Coming up", rows.filter((row) => !row.in_play), prices !== null),
-    section("In play", rows.filter((row) => row.in_play), prices !== null),
+    section("Coming up", rows.filter((row) => !row.in_play).map(withPending), prices !== null),
+    section("In play", rows.filter((row) => row.in_play).map(withPending), prices !== null),
     !rows.length && h("div", "card", empty("No market is on offer.")),
     finder.pager(found),
   ], POLL_MS);
@@ -92,6 +96,7 @@ function marketRow(row, isLive) {
     h("div", "row spread",
       h("h3", "anywhere", row.event_name, " ", h("small", "muted", details.filter(Boolean).join(" · "))),
       h("small", "muted", row.status === "OPEN" && !row.in_play ? startTime(row) : statusBadge(row))),
+    row.pending_result && h("small", "ink-warn anywhere", pendingText(row.pending_result)),
     marketOf(market) ? h("div", { class: "picks", role: "group", "aria-label": `${row.event_name} ${row.name}` },
       runners.map(({ runner, price }) => pick({ market, runner, price: (isLive && price) || 0 }))) : loading());
 }

@@ -3,6 +3,7 @@
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { dateTime } from "../core/format.js";
+import { watch } from "../core/store.js";
 import { select } from "../ui/controls.js";
 import { decimalInput, field } from "../ui/dialog.js";
 import { button, heading, link } from "../ui/parts.js";
@@ -47,14 +48,18 @@ export function actsScreen(root, signal, [subject, id]) {
     return staff;
   });
   const results = h("div");
+  let redraw = () => {};
+  watch(signal, () => redraw());
   function search() {
     let [staff, complete] = [/** @type {StaffName[]} */ ([]), true];
-    results.replaceChildren(pagedResource(signal, async (cursor) => {
+    const list = pagedResource(signal, async (cursor) => {
       const query = { staff: person.value, account: numberIn(account, "account"), market: numberIn(market, "market") };
       const page = await get("/acts", { ...query, cursor, limit: PAGE_ROWS });
       [staff, complete] = [await names, page.complete];
       return { rows: page.acts, next: page.next };
-    }, (rows) => [gapWarning(complete), actTable(rows, staff)]).element);
+    }, (rows) => [gapWarning(complete), actTable(rows, staff)]);
+    redraw = list.redraw;
+    results.replaceChildren(list.element);
   }
   search();
   root.append(

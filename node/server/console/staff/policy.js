@@ -13,8 +13,8 @@ import { resource } from "../ui/resource.js";
 
 const POLL_MS = 5000;
 const REST_S_MAX = 3600;
-const ALWAYS = "Where it is required, corrections, resets, lifting a block or hold, exclusions by staff, and changes "
-  + "of staff or of this policy always wait.";
+const ALWAYS = "Where it is required, corrections, finalising, renaming an opened match, resets, lifting a block or "
+  + "hold, exclusions by staff, and changes of staff or of this policy always wait.";
 const MODES = { on: "Required of everyone", staff: "Required of staff and keys", off: "Not required" };
 
 /** @param {Policy} policy */
@@ -43,7 +43,7 @@ function openPolicy(policy, done) {
       h("p", "muted", ALWAYS),
       field("Payment threshold", payments, "For an account's deposits in 24 hours, and for its withdrawals."),
       field("Market threshold", markets,
-        "A market with more in stakes, liabilities and ticket risk needs approval for a result or a non-runner."),
+        "With more money in a market, a result, a non-runner, a shorter delay, a later start or new names wait."),
       field("Winnings rest (seconds)", rest, "They cannot be withdrawn for this long. Empty keeps the present rest. "
         + "Until one is set, only payouts by a provider or staff wait."),
     ],
@@ -66,7 +66,7 @@ export function policyCard(signal) {
     h("dl", "pad",
       fact("Second person", badge(MODES[modeOf(policy)], modeOf(policy) === "off" ? "warn" : "good")),
       fact("Payments in 24 hours above", money(policy.payment_threshold)),
-      fact("Results and non-runners above", money(policy.market_threshold)),
+      fact("Acts on markets above", money(policy.market_threshold)),
       fact("Winnings rest", policy.rest_s ? `${policy.rest_s} s` : "No")),
     h("p", "note", ALWAYS),
   ], may("manageStaff") && button("Change policy", () => openPolicy(policy, done))), POLL_MS);

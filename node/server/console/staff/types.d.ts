@@ -51,6 +51,7 @@ interface Approval extends Outcome {
   proposed: number;
   due: number;
   runs_unopposed: boolean;
+  can_approve: boolean;
   correction?: { fix: { kind: string } };
 }
 

@@ -13,7 +13,7 @@ import { chartView } from "./history.js";
 import { ladderView } from "./ladders.js";
 import { MarketState } from "./market-state.js";
 import { ordersCard } from "./orders.js";
-import { scoreText } from "./score.js";
+import { followPending, restText, scoreText, winnersText } from "./score.js";
 import { Slip } from "./slip.js";
 
 /** @typedef {(root: HTMLElement, signal: AbortSignal, state: MarketState, slip: Slip | null) => void} MarketView */
@@ -47,6 +47,7 @@ function show(root, signal, state, view) {
   let siblings = [];
   keepLoaded(signal, [], async () => (siblings = (await get("/markets", { events: event, limit: 200 })).markets));
   const score = liveScore(signal, event);
+  const withPending = followPending(signal, () => [state.book.market]);
   document.title = `${event_name} · ${name} · ${site.name}`;
   root.replaceChildren(h("div", slip ? "trading" : "",
     h("div", "stack", head, score, content),
@@ -54,7 +55,7 @@ function show(root, signal, state, view) {
   watch(signal, () => {
     root.classList.toggle("stale", !store.live);
     content.classList.toggle("paused", state.book.market.status !== "OPEN");
-    patch(head, header(state, siblings, view), banner(state));
+    patch(head, header(state, siblings, view), banner(state, withPending(state.book.market)));
     if (slip) patch(orders, ordersCard(state));
   });
   VIEWS[view][1](content, signal, state, slip);
@@ -102,16 +103,21 @@ function header({ book }, siblings, view) {
 }
 
 /**
- * Always one line, so that a change of status moves nothing below it.
- * @param {MarketState} state
+ * One line until betting has ended, so that a change of status moves nothing below it.
+ * @param {MarketState} state @param {Market} market
  */
-function banner({ book: { market }, cleared }) {
+function banner({ cleared }, market) {
   /** @param {string} tone @param {string} title @param {Child[]} text */
   const line = (tone, title, ...text) => h("p", { class: `banner ${tone}`, role: "status" }, h("b", "", title), text);
   const commission = market.commission_bp ? `${percent(market.commission_bp)} commission` : "no commission";
   const terms = `${market.winners > 1 ? `${plural(market.winners, "winner")} · ` : ""}${commission}`;
   if (!store.live) return line("bad", "Prices are out of date", store.problem);
   if (market.status === "INACTIVE") return line("", "Not open yet");
+  if (market.pending_result) {
+    // A screen reader would announce every step of the countdown.
+    return line("warn pending", "Result pending", winnersText(market.pending_result), " · ",
+      h("span", { "aria-live": "off" }, restText(market.pending_result)));
+  }
   if (market.status === "SUSPENDED") return line("warn", "Suspended", "You can cancel, but not bet.");
   if (market.status === "CLOSED") {
     const own = cleared && ["Your result after commission: ", profit(cleared.net - cleared.commission)];

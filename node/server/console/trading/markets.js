@@ -8,6 +8,7 @@ import { Finder } from "../ui/finder.js";
 import { badge, button, card, empty, heading, notice, statusBadge } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { priceButton, virtualLegend } from "./grid.js";
+import { followPending, pendingText } from "./score.js";
 import { prepareSlip } from "./slip.js";
 
 const PAGE_ROWS = 30;
@@ -20,8 +21,11 @@ const finder = new Finder();
 /** @type {ConsoleScreen} */
 export function marketsScreen(root, signal) {
   const load = () => finder.load({ statuses: "open,suspended", per_event: !finder.choice.event, limit: PAGE_ROWS });
+  /** @type {FoundMarket[]} */
+  let shown = [];
+  const withPending = followPending(signal, () => shown);
   const list = resource(signal, load, (found) => {
-    const shown = found.markets;
+    shown = found.markets.map(withPending);
     const { text, inPlay } = finder.choice;
     follow(shown.map(({ market }) => market));
     return [
@@ -51,7 +55,7 @@ function section(title, rows) {
 /** @param {FoundMarket} summary */
 function marketRow(summary) {
   const book = store.books.get(summary.market);
-  const market = book?.market ?? summary;
+  const market = { ...(book?.market ?? summary), pending_result: summary.pending_result };
   const href = `#/markets/${market.market}`;
   const runners = book?.market.runners.filter(({ status }) => status === "ACTIVE") ?? [];
   const { event_details: event, score, others } = summary;
@@ -69,7 +73,9 @@ function marketRow(summary) {
     h("small", "when muted", market.status === "OPEN" && !market.in_play ? startTime(market) : statusBadge(market)),
     h("div", "row",
       h("a", { href }, h("b", "", market.event_name, score && [" ", badge(`${score.home}-${score.away}`)]),
-        h("small", "muted", details.filter(Boolean).join(" · "))),
+        h("small", "muted", details.filter(Boolean).join(" · ")),
+        market.status === "SUSPENDED" && market.pending_result
+          && h("small", "ink-warn", pendingText(market.pending_result))),
       others > 0 && button(`+${others}`, () => finder.choose({ event: summary }),
         { class: "chip", "aria-label": `${plural(others, "more market")} of ${market.event_name}` })),
     h("small", "volume muted wide", h("b", "", shortMoney(book?.matched ?? market.matched)), " matched"),

@@ -12,6 +12,7 @@ import { pendingBets } from "./bets.js";
 import { cashOutButton, loadOffer } from "./cash-out.js";
 import { runnerProfit } from "./market-state.js";
 import { cancel, cancelAll, sideBadge } from "./orders.js";
+import { pendingText } from "./score.js";
 import { nearSp, spAmount, spPrice } from "./starting-price.js";
 
 const PAGE_MARKETS = 10;
@@ -27,7 +28,7 @@ export function positionsScreen(root, signal) {
   const list = pagedResource(signal, load, (rows) => rows.length ? rows.map(holdingCard) :
     h("div", "card", empty("No open bets. ", link("Find a market", "#/markets"), ".")));
   on(signal, ["connected", "order", "post", "cancelled"], list.refresh);
-  every(signal, PRICES_POLL_MS, () => list.element.querySelector(".sp, .cash-out") && list.refresh());
+  every(signal, PRICES_POLL_MS, () => list.element.querySelector(".sp, .cash-out, .badge.warn") && list.refresh());
   watch(signal, () => patch(pending, pendingBets()));
   root.append(
     heading("Positions", "Your bets in unsettled markets.", button("Cancel all unmatched", () => cancelAll())),
@@ -84,6 +85,7 @@ function holdingCard({ market, position, orders, unmatched, prices, offer }) {
       h("div", "row",
         h("p", "", h("span", "muted", "Exposure "), h("b", "", money(position.exposure))),
         cashOutButton(market, offer))),
+    market.pending_result && h("p", "banner warn pending", pendingText(market.pending_result)),
     h("div", "holding",
       table({
         label: "Bets", rows: rows.slice(0, ROWS_MAX), key: (row) => row.key, none: "No bets.",

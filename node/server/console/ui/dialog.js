@@ -4,7 +4,7 @@ import { ApiError, isUndecided, newReference } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { messageOf } from "../core/format.js";
 import { may } from "../core/rights.js";
-import { button, link, notice } from "./parts.js";
+import { button, link, notice, toastError } from "./parts.js";
 
 const REASON_CHARS_MAX = 200;
 /** These refusals say nothing about an earlier attempt. */
@@ -44,8 +44,7 @@ export function openForm({ title, body, action, danger, explained, submit }) {
       // The form closes, because sending it again would make a second proposal.
       if (error instanceof ApiError && error.approval != null) {
         dialog.close();
-        openMessage("Waiting for approval", awaitedApproval(error.approval));
-        return;
+        return showFailure(error);
       }
       if (error instanceof ApiError && !(undecided && UNRELATED.includes(error.code))) {
         undecided = isUndecided(error);
@@ -60,6 +59,15 @@ export function openForm({ title, body, action, danger, explained, submit }) {
     explained && field("Reason", reason, "Optional. It stays in the record of acts, so leave out personal data."),
     problem, h("div", "row end", dismiss, confirm)));
   dialog.addEventListener("cancel", (event) => confirm.disabled && event.preventDefault());
+}
+
+/**
+ * For an act that may have become a proposal.
+ * @param {unknown} error
+ */
+export function showFailure(error) {
+  if (!(error instanceof ApiError && error.approval != null)) return toastError(error);
+  openMessage("Waiting for approval", awaitedApproval(error.approval));
 }
 
 /** @param {string} title @param {Child[]} body */

@@ -8,7 +8,7 @@ import { outerLink } from "../core/site.js";
 import { store } from "../core/store.js";
 import { fact } from "../security/login.js";
 import { openForm, openMessage } from "./dialog.js";
-import { badge, button, card, download, link, toastError } from "./parts.js";
+import { badge, button, card, counted, download, link, toastError } from "./parts.js";
 import { resource } from "./resource.js";
 import { allLines } from "./statement.js";
 import { table } from "./table.js";
@@ -72,7 +72,7 @@ export function identityCard(signal, account) {
 /** @param {AbortSignal} signal */
 export function pendingIdentities(signal) {
   /** @param {{ accounts: { account: number, since: number }[] }} pending */
-  const render = ({ accounts }) => accounts.length > 0 && card("Identities to check", table({
+  const render = ({ accounts }) => accounts.length > 0 && card(counted("Identities to check", accounts.length), table({
     label: "Identities to check", rows: accounts.slice(0, 50), key: ({ account }) => account, none: "",
     columns: [["Account", ({ account }) => accountLink(account)], ["Waiting since", ({ since }) => dateTime(since)]],
   }));

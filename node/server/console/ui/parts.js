@@ -15,10 +15,16 @@ export function heading(title, subtitle, ...actions) {
     h("div", "row", actions));
 }
 
-/** @param {string} title @param {Child} body @param {Child[]} actions */
+/** @param {Child} title @param {Child} body @param {Child[]} actions */
 export function card(title, body, ...actions) {
   return h("section", "card", h("header", "", h("h2", "", title), h("div", "row", actions)), body);
 }
+
+/**
+ * The title of a queue.
+ * @param {string} title @param {number} size @param {boolean} [hasMore]
+ */
+export const counted = (title, size, hasMore) => [title, size > 0 && [" ", badge([size, hasMore && "+"], "warn")]];
 
 /**
  * Headline figures.
@@ -64,8 +70,9 @@ export function profit(minor) {
   return h("span", minor > 0 ? "gain" : minor < 0 ? "loss" : "", minor > 0 && "+", money(minor));
 }
 
-/** @param {{ status: MarketStatus, in_play: boolean }} market */
-export function statusBadge({ status, in_play }) {
+/** @param {{ status: MarketStatus, in_play: boolean, pending_result?: PendingResult }} market */
+export function statusBadge({ status, in_play, pending_result }) {
+  if (status === "SUSPENDED" && pending_result) return badge("Result pending", "warn");
   if (status === "OPEN" && in_play) return badge("In play", "good");
   return badge(word(status), status === "SUSPENDED" ? "warn" : "");
 }

@@ -42,8 +42,9 @@ export function resource(signal, load, render, everyMs) {
  * @param {AbortSignal} signal
  * @param {(cursor: unknown) => Promise<{ rows: Row[], next: unknown }>} load
  * @param {(rows: Row[]) => Child} render
+ * @param {OnCount} [onCount]
  */
-export function pagedResource(signal, load, render) {
+export function pagedResource(signal, load, render, onCount) {
   /** @type {unknown[]} */
   let cursors = [];
   /** @param {unknown[]} to */
@@ -51,7 +52,11 @@ export function pagedResource(signal, load, render) {
     cursors = to;
     view.refresh();
   };
-  const loadPage = async () => ({ at: cursors, ...(await load(cursors.at(-1))) });
+  async function loadPage() {
+    const page = { at: cursors, ...(await load(cursors.at(-1))) };
+    if (!page.at.length) onCount?.(page.rows.length, page.next != null);
+    return page;
+  }
   const view = resource(signal, loadPage, ({ at, rows, next }) => [
     render(rows),
     (at.length > 0 || next != null) && h("div", "row pager",
