@@ -188,6 +188,9 @@ def test_staff_offer_standard_terms_learn_of_a_short_book_and_give_a_finishing_o
     submit(staff, "Review", {"A": "2nd"})
     expect(staff.get_by_text("In order: B, A.")).to_be_visible()
     submit(staff, "Confirm")
+    expect(page.locator(f'.offers > [data-key="{market}"]')).to_contain_text("Winner: B")
+    assert tickets(house, account)[0]["paid"] == 0
+    house.post(f"/markets/{market}/confirm")
     wait_for(lambda: tickets(house, account)[0]["paid"] == 3000)
 
 
