@@ -578,7 +578,7 @@ pub enum ApiError {
     /// The request is malformed; the message says how.
     #[error("{0}")]
     Invalid(String),
-    #[error("This token may not do that; use the account's own token or the operator's.")]
+    #[error("This token may not do that; use one with the right account, role or scope, or the operator's.")]
     Forbidden,
     /// The exchange is overloaded. This call has no effect, now or later, but an earlier one with the same reference
     /// stands.

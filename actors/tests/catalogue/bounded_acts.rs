@@ -3,20 +3,23 @@
 use stakehold_actors::domain::{
     command::{Command, Verdict},
     format::{self, NEWEST},
-    listing::catalogue::{Catalogue, MarketUpdate},
+    listing::{
+        catalogue::{Catalogue, MarketFlags, MarketUpdate},
+        events::Event,
+    },
     matches::MatchAction,
     ordering::delay::DelayRules,
     oversight::{
         admin::{ActOutcome, Actor, AdminCommand, AdminOutcome, AdminQuery, Role, Roles, StaffId},
         login::{Digest, Grant},
     },
-    types::{MarketDefinition, MarketId, MarketResult, Refusal, RunnerId, Side},
+    types::{MarketDefinition, MarketId, MarketResult, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 
 use super::{
-    football::offer,
+    football::{EVENT, offer},
     four_eyes::{ANN, BOB, KEY, office},
-    products::matches::{call, score},
+    products::matches::{call, fixture, score},
     rig::{BACKER, Rig, definition, shares},
 };
 
@@ -30,7 +33,12 @@ fn update(rig: &Rig, market: MarketId, update: MarketUpdate) -> Command {
 #[test]
 fn what_lays_a_market_open_counts_with_all_its_money() {
     type Act = fn(&mut Rig, MarketId) -> Command;
-    let acts: [(Act, bool); 8] = [
+    let acts: [(Act, bool); 10] = [
+        (
+            |rig, _| Command::PutEvent { event: Event::named(EVENT, "Elm v Ash").into(), reference: rig.reference() },
+            true,
+        ),
+        (|_, _| fixture(None, "Ash"), true),
         (|_, market| Command::TurnInPlay { market, bet_delay_s: 4 }, true),
         (|_, market| Command::TurnInPlay { market, bet_delay_s: 5 }, false),
         (
@@ -62,6 +70,23 @@ fn what_lays_a_market_open_counts_with_all_its_money() {
             assert_eq!(rig.waits(KEY, command).is_some(), exposes && unmatched > THRESHOLD, "act {at}, {unmatched}");
         }
     }
+}
+
+#[test]
+fn an_earlier_start_does_not_fix_the_starting_prices_early() {
+    let mut rig = office(NEWEST, THRESHOLD);
+    let flags = MarketFlags { starting_price: true, ..MarketFlags::default() };
+    let market = rig.market_with(
+        MarketDefinition { start: Some(START), ..definition() },
+        Catalogue { flags, ..Catalogue::default() },
+    );
+    let order = OrderRequest {
+        persistence: Persistence::MarketOnClose,
+        ..rig.order(market, 1, Side::Back, 200, THRESHOLD + 1)
+    };
+    rig.bet_as(BACKER, order).unwrap();
+    let earlier = update(&rig, market, MarketUpdate { start: Some(Some(rig.now + 1)), ..MarketUpdate::default() });
+    assert!([earlier, Command::Reconcile { market }].into_iter().all(|command| rig.waits(KEY, command).is_some()));
 }
 
 #[test]

@@ -183,6 +183,41 @@ fn abandoning_pays_what_the_score_has_decided_line_by_line() {
 }
 
 #[test]
+fn a_resting_abandonment_follows_a_goal_that_is_taken_back() {
+    for feed in [TOKEN, KEY] {
+        let mut rig = Rig::new(NEWEST);
+        let markets = rig.match_in_play();
+        rig.wager(markets.over_under, "Over", 10_000);
+        rig.ok(score(&rig, ["1-1", "", ""]));
+        rig.give(feed, call(MatchAction::Abandon { reference: rig.reference() }));
+        if let Verdict::ApprovalRequired(approval) = rig.give(feed, score(&rig, ["1-0", "", ""])) {
+            rig.wait_s(2 * REST_S);
+            assert_eq!((feed, rig.gains()), (KEY, UNPAID));
+            rig.decide(BOB, approval, true).unwrap();
+        }
+        rig.wait_s(REST_S + 1);
+        assert_eq!((rig.gains(), rig.event().board.live), ([0, 0], "1-0".parse().ok()));
+    }
+}
+
+#[test]
+fn voiding_a_match_is_another_result_where_a_score_rests() {
+    let mut rig = office(NEWEST, 1_000_000);
+    let market = rig.open_match().match_odds;
+    rig.wager(market, "Ash", 10_000);
+    rig.give(KEY, score(&rig, ["", "0-0", "1-0"]));
+    let Verdict::ApprovalRequired(approval) = rig.give(ANN, call(MatchAction::Void { reference: rig.reference() }))
+    else {
+        panic!()
+    };
+    rig.wait_s(2 * REST_S);
+    assert_eq!(rig.gains(), UNPAID);
+    rig.decide(BOB, approval, true).unwrap();
+    rig.drain();
+    assert_eq!(rig.gains(), [0, 0]);
+}
+
+#[test]
 fn a_market_follows_the_score_after_a_voided_bet_and_one_that_did_not_is_listed() {
     let older = format::CORRECTIONS;
     for (voided_in, corrected_in, gain, listed) in

@@ -10,6 +10,7 @@ use stakehold_actors::domain::{
     command::{Command, Effect, Instruction, OrderKey, Verdict},
     format::FUNDED_UNTIL_IT_FITS,
     ordering::cash_out::HEDGES_MAX,
+    oversight::corrections::Fix,
     types::{AccountId, MarketId, OrderId, OrderView, Reference, Refusal},
 };
 use stakehold_raft::{
@@ -285,11 +286,12 @@ impl Answers {
             return Ok(false);
         }
         // A format without these commands cannot store their references.
-        if let (
-            Command::PutEvent { .. } | Command::UpdateMarket { .. } | Command::CreateFirmMarket { .. },
-            Verdict::Refused(Refusal::WrongState),
-        ) = (command, verdict)
-        {
+        let is_late = match command {
+            Command::PutEvent { .. } | Command::UpdateMarket { .. } | Command::CreateFirmMarket { .. } => true,
+            Command::Correct(correction) => matches!(correction.fix, Fix::VoidSpan { .. }),
+            _ => false,
+        };
+        if is_late && *verdict == Verdict::Refused(Refusal::WrongState) {
             return Ok(false);
         }
         let Some((account, reference)) = reference(command) else { return Ok(false) };

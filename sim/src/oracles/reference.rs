@@ -39,7 +39,7 @@ use stakehold_actors::{
     api::StatementLine,
     domain::{
         cell::views::Needed,
-        command::{Command, Effect, Funded, Instruction, Message, OrderKey, Verdict},
+        command::{Command, CreditKind, Effect, Funded, Instruction, Message, OrderKey, Verdict},
         oversight::corrections::CorrectionMessage,
         sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId},
@@ -351,8 +351,19 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             Sent::CancelTakenIn(account) => right.push((*to, 4, MarketId(0), *account, 0, 0, 0)),
         }
     }
-    lines.sort_unstable();
-    right.sort_unstable();
+    for lines in [&mut lines, &mut right] {
+        lines.sort_unstable();
+        // A repayment, and what it frees, can come in any parts.
+        lines.dedup_by(|part, sum| {
+            let is_freed = |line: &Line| (line.1, line.5, line.6) == (0, CreditKind::Correction as u8, line.4);
+            let is_part = (part.0, part.1, part.2, part.3) == (sum.0, sum.1, sum.2, sum.3)
+                && (part.1 == 6 || is_freed(part) && is_freed(sum));
+            if is_part {
+                (sum.4, sum.6) = (sum.4 + part.4, sum.6 + part.6);
+            }
+            is_part
+        });
+    }
     // Each stream has its order; between them there is none.
     fundings.sort_by_key(|(to, ..)| *to);
     right_fundings.sort_by_key(|(to, ..)| *to);

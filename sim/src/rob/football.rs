@@ -337,7 +337,7 @@ impl House for Football {
             (4, _) => (*rng.pick(&later), Act::Pounce(market, SMALL)),
             (5, _) if !matches!(plain.act, Act::Provoke(..)) => (When::AfterGoal, plain.act),
             // Voiding a bet with the public on request would be a gift.
-            _ if self.setup.has_public && matches!(plain.act, Act::Provoke(..)) => (When::AfterScore, Act::Wait),
+            _ if self.setup.has_public && matches!(plain.act, Act::Provoke(..)) => (When::Now, Act::Wait),
             _ => return plain,
         };
         Move { when, account: *rng.pick(&ACCOUNTS), act }

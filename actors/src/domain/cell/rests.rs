@@ -28,7 +28,7 @@ pub(super) struct Pending {
     pub result: MarketResult,
     giver: Actor,
     given: Stamp,
-    is_score: bool,
+    pub is_score: bool,
     /// `None` after a restore, when only a confirmation pays it.
     ticks_left: Option<u32>,
     next_tick: Stamp,

@@ -33,9 +33,14 @@ impl Cell {
             MatchAction::Void { .. } | MatchAction::Abandon { .. } => {
                 let is_void = matches!(action, MatchAction::Void { .. });
                 let markets = self.markets_in(event)?.iter().filter_map(|id| self.market(*id));
-                let open = markets
-                    .filter(|market| self.known_result(market).is_none() && (is_void || self.scored(market).is_none()));
-                ruling.results.extend(open.map(|market| (market.id(), MarketResult::Void)));
+                let is_open = |market: &&Market| match is_void {
+                    true => market.result().is_none(),
+                    false => self.known_result(market).is_none() && self.scored(market).is_none(),
+                };
+                for market in markets.filter(is_open) {
+                    ruling.is_correction |= self.known_result(market).is_some_and(|rests| *rests != MarketResult::Void);
+                    ruling.results.push((market.id(), MarketResult::Void));
+                }
                 if is_void {
                     return Ok(ruling);
                 }
@@ -53,10 +58,12 @@ impl Cell {
         for Scored { market: id, rule, settlement } in &known.markets {
             let follows = |market: &&Market| market.settlement() == *settlement && !market.finalised();
             let Some(market) = self.market(*id).filter(follows) else { continue };
-            let due = match report {
-                Some(_) => rule.result(board, market.definition()),
-                None => Some(rule.abandoned(board, market.definition())),
-            };
+            // While an abandonment rests, it follows every goal.
+            let is_abandoned = self.pending.get(id).is_some_and(|pending| pending.is_score)
+                && rule.result(known.board, market.definition()).is_none();
+            let due = report.and_then(|_| rule.result(board, market.definition()));
+            let due =
+                due.or_else(|| (report.is_none() || is_abandoned).then(|| rule.abandoned(board, market.definition())));
             let Some(result) = due.filter(|due| market.result() != Some(due)) else {
                 let is_affected = rule.needs_half_time() && board.half_time != known.board.half_time;
                 ruling.affected.extend(is_affected.then_some(*id));
@@ -70,7 +77,7 @@ impl Cell {
             let names_half = rule.needs_half_time() && report.is_some_and(|report| report.half_time.is_some());
             match self.pending.get(id) {
                 Some(pending) if pending.result == result => ruling.repeated.extend(names_end.then_some(*id)),
-                Some(_) if !names_end && !names_half => {}
+                Some(_) if !names_end && !names_half && !is_abandoned => {}
                 pending => {
                     ruling.is_correction |= *settlement > 0 || pending.is_some();
                     ruling.results.push((*id, result));
@@ -92,6 +99,7 @@ impl Cell {
         // An approved score's goal took effect when it was proposed, and others may have followed.
         if let (MatchAction::Score { report, .. }, Some(known)) = (&mut action, self.matches.get(&call.event))
             && ctx.mandate.is_approved
+            && *report != report.goal()
             && known.board.takes_goal_of(*report)
         {
             report.live = None;

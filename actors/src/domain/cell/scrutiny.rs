@@ -8,7 +8,7 @@ use super::{Cell, accounts::check_amount, acts::payment_of};
 use crate::domain::{
     command::Command,
     format,
-    listing::catalogue::MarketUpdate,
+    listing::{catalogue::MarketUpdate, events::Event},
     market::Market,
     matches::{MatchAction, MatchCall},
     oversight::{
@@ -105,10 +105,7 @@ impl Cell {
             Command::UpdateMarket { market, update, .. } => {
                 self.scrutiny_of_update(self.market(*market).filter(|_| is_staff)?, update, is_bounded)
             }
-            Command::PutEvent { event, .. } => {
-                let is_renamed = self.event(event.event)?.name != event.name;
-                (is_bounded && is_renamed && self.is_opened_match(event.event)).then_some(ALWAYS_TRADER)
-            }
+            Command::PutEvent { event, .. } => self.scrutiny_of_name(event).filter(|_| is_bounded),
             Command::Open { market } => exposing(market, &|market| self.reopens_revealed(now, market)),
             Command::TurnInPlay { market, bet_delay_s } => {
                 exposing(market, &|market| hastens(now, market, Some(*bet_delay_s)))
@@ -246,7 +243,21 @@ impl Cell {
             let exposed = if is_bounded { self.amount_exposed(market) } else { Minor::ZERO };
             return Some(Scrutiny::Market(id, self.amount_at_stake(id)?.max(exposed)));
         }
-        self.exposing(&[id], |market| is_bounded && update.start.is_some_and(|start| postpones(market, start)))
+        self.exposing(&[id], |market| is_bounded && update.start.is_some_and(|start| shifts_start(market, start)))
+    }
+
+    /// Customers see their bets under the event's name.
+    fn scrutiny_of_name(&self, new: &Event) -> Option<Scrutiny> {
+        let markets = self.markets_in(new.event).ok()?.iter().filter_map(|id| self.market(*id));
+        let recorded = self.events.get(&new.event).map(|old| &old.name);
+        let mut renamed = markets.filter(|market| *recorded.unwrap_or(&market.definition().event_name) != new.name);
+        if self.is_opened_match(new.event) {
+            return renamed.next().map(|_| ALWAYS_TRADER);
+        }
+        let unsettled = renamed.filter(|market| market.result().is_none());
+        together(
+            unsettled.filter_map(|it| Some((it.id(), self.amount_at_stake(it.id())?.max(self.amount_exposed(it))))),
+        )
     }
 
     fn scrutiny_of_match(&self, now: Stamp, call: &MatchCall, is_bounded: bool) -> Option<Scrutiny> {
@@ -268,13 +279,17 @@ impl Cell {
                 Some(known) => {
                     self.exposing(markets, |_| start.is_some_and(|start| start > now) && start > known.start)
                 }
-                None => self.exposing(markets, |market| postpones(market, start)),
+                None => self.exposing(markets, |market| shifts_start(market, start)),
             },
             MatchAction::Rename { .. } => {
                 (call.validate().is_ok() && self.renamable(event).is_ok() && self.is_opened_match(event))
                     .then_some(ALWAYS_TRADER)
             }
-            MatchAction::Create(_) | MatchAction::Suspend => None,
+            // Only a new match names its event.
+            MatchAction::Create(ref fixture) => {
+                self.scrutiny_of_name(&fixture.event).filter(|_| is_bounded && self.matches.get(&event).is_none())
+            }
+            MatchAction::Suspend => None,
         }
     }
 
@@ -337,8 +352,10 @@ fn most_risk(market: &Market, offer: &Offer) -> Minor {
     Minor((offer.singles_limit + offer.multiples_limit).0 * market.most_winners())
 }
 
-fn postpones(market: &Market, start: Option<u64>) -> bool {
-    market.definition().start.is_some_and(|old| start.is_none_or(|start| start > old))
+/// Whether the new start is later, or lets the starting prices be fixed sooner.
+fn shifts_start(market: &Market, start: Option<u64>) -> bool {
+    let shifts = |old, new| new > old || new < old && market.awaits_starting_prices();
+    market.definition().start.is_some_and(|old| start.is_none_or(|new| shifts(old, new)))
 }
 
 /// Whether the act shortens the bet delay, or fixes the starting prices before the start.

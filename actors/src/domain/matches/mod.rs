@@ -52,7 +52,7 @@ pub enum MatchAction {
         report: Scoreboard,
         reference: Reference,
     },
-    /// Voids the markets that have no result.
+    /// Voids the markets that have paid no result, also those in which one rests.
     Void {
         reference: Reference,
     },

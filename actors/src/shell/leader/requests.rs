@@ -172,7 +172,11 @@ fn rests(request: &Request, principal: Principal) -> bool {
     let is_staff = matches!(principal, Principal::Staff { .. });
     match request {
         Request::Settle { .. } | Request::Resettle { .. } => is_staff,
-        Request::Match(call) => call.may_pay() && (is_staff || !matches!(call.action, MatchAction::Void { .. })),
+        Request::Match(call) => match call.action {
+            MatchAction::Score { .. } | MatchAction::Abandon { .. } => true,
+            MatchAction::Void { .. } => is_staff,
+            _ => false,
+        },
         _ => false,
     }
 }

@@ -21,7 +21,7 @@ use crate::{
         containers::paging::Paged,
         format::{BOUNDED_ACTS, CONSISTENT_PRICES, SPORTSBOOK},
         oversight::admin::Role,
-        sportsbook::{BookCommand, TicketStatus},
+        sportsbook::{BookCommand, OddsSource, TicketStatus},
         types::Refusal,
     },
     shell::{
@@ -90,7 +90,10 @@ pub async fn serve(
     principal: Principal,
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
-    let sends_prices = matches!(request, BookRequest::SetOdds { .. } | BookRequest::SetMatchOdds { .. });
+    let sends_prices = match &request {
+        BookRequest::SetOffer { offer: Some(offer), .. } => offer.source != OddsSource::Feed,
+        request => matches!(request, BookRequest::SetOdds { .. } | BookRequest::SetMatchOdds { .. }),
+    };
     let (command, view) = match request {
         BookRequest::SetTerms(terms) => (BookCommand::SetTerms(terms), Some(BookRequest::House)),
         BookRequest::SetOffer { market, offer } => {
@@ -113,7 +116,8 @@ pub async fn serve(
         | BookRequest::House => return Err(Failure::unsupported_request()),
     };
     formats::require(&leader.replica, SPORTSBOOK, "The sportsbook").await?;
-    // A key's prices do not count towards its threshold, so a feed of scores must not be able to send any.
+    // A key's prices do not count towards its threshold, so a feed of scores must not be able to send any. Nor can it
+    // set ceilings, because its threshold is usually high.
     if let Principal::Staff { staff, roles } = principal
         && sends_prices
         && staff.maker().is_some()

@@ -57,7 +57,7 @@ async fn a_feeds_score_rests_in_sight_of_all_until_a_trader_confirms_it() {
     assert_eq!(feed.code("POST", &format!("{market}/confirm"), json!({})).await, "FORBIDDEN");
     has(&backer, 1_000).await;
     trader.ctl_text(&["results", "confirm", "--event", "42"]);
-    has(&backer, 2_950).await;
+    has(&backer, 3_000).await;
 }
 
 #[tokio::test]
@@ -72,12 +72,12 @@ async fn a_traders_result_pays_after_the_rest_and_its_repeat_outlasts_a_late_non
     let backer = bet(&exchange, &market).await;
     let settle = async || trader.post(&format!("{market}/settle"), json!({"winners": [1], "reference": "r-1"})).await;
     assert_eq!(settle().await["pending_result"]["winners"], json!(["Horse 1"]));
-    has(&backer, 2_950).await;
+    has(&backer, 3_000).await;
 
     operator
         .post("/v1/corrections", json!({"fix": {"kind": "non_runner", "market": id, "runner": 3, "factor": 20_000}}))
         .await;
-    has(&backer, 2_570).await;
+    has(&backer, 2_600).await;
     assert_eq!(settle().await["status"], "CLOSED");
 }
 
@@ -92,11 +92,11 @@ async fn one_step_approves_several_proposals_that_the_list_offers() {
             clerk.send("POST", &format!("/v1/accounts/{account}/deposit"), &json!({"amount": 2_000_000})).await;
         ids.push(refusal["error"]["approval"].to_string());
     }
-    for (caller, can) in [(&clerk, false), (&trader, false), (&second, true)] {
+    for (caller, can) in [(&clerk, vec![false; 2]), (&trader, vec![]), (&second, vec![true; 2])] {
         let list = caller.get("/v1/approvals").await;
         assert_eq!(
             Vec::from_iter(list["approvals"].as_array().unwrap().iter().map(|row| row["can_approve"] == true)),
-            [can; 2]
+            can
         );
     }
     second.ctl_text(&["approvals", "approve", &ids[0], &ids[1]]);
@@ -121,7 +121,25 @@ async fn only_a_key_for_odds_prices_a_match_and_conflicting_prices_end() {
     };
     let (home, over) = (format!("{match_odds}:1=2.00"), format!("{over_under}:2=2.50"));
     let feed = ["sportsbook", "feed-match", "42", &home, &over];
-    assert!(!key(operator, "trader").await.ctl(&feed).status.success());
+    let scores = key(operator, "trader").await;
+    let ceilings = [
+        "sportsbook",
+        "offer",
+        &match_odds,
+        "--singles-limit",
+        "1",
+        "--multiples-limit",
+        "0",
+        "--depth",
+        "1",
+        "--margin",
+        "0",
+        "--ceiling",
+        "1=50",
+    ];
+    for prices in [&feed[..], &ceilings] {
+        assert!(String::from_utf8_lossy(&scores.ctl(prices).stderr).contains("may not do that"));
+    }
     let odds = key(operator, "odds").await;
     odds.ctl_text(&feed);
     assert_eq!([prices(&match_odds).await, prices(&over_under).await], [[200], [250]]);

@@ -126,7 +126,7 @@ impl Cell {
                 return self.once_by(command, None, reference, |cell| Ok(cell.schedule(event, &markets, *start)));
             }
             (MatchAction::Void { reference }, Some(mut markets)) => {
-                markets.retain(|id| !self.has_result(*id));
+                markets.retain(|id| self.markets[id].version == 0);
                 return self.once_by(command, None, reference, |cell| {
                     markets.into_iter().for_each(|id| cell.impose(id, &MarketResult::Void, false));
                     Ok(Verdict::Done)
@@ -332,8 +332,13 @@ impl Cell {
             known.markets.iter().filter(|(id, ..)| self.follows_score(*id) && !self.markets[id].finalised)
         {
             let market = &self.markets[id];
-            let result =
-                if report.is_some() { known.result(board, rule, market) } else { Some(known.abandoned(rule, market)) };
+            let is_abandoned = market.rest.as_ref().is_some_and(|rest| rest.is_score)
+                && known.result(known.board, rule, market).is_none();
+            let result = match known.result(board, rule, market) {
+                None if is_abandoned => Some(Match { board, ..known.clone() }.abandoned(rule, market)),
+                _ if report.is_none() => Some(known.abandoned(rule, market)),
+                result => result,
+            };
             let Some(result) = result.filter(|result| market.result.as_ref() != Some(result)) else { continue };
             let (has_half, has_end) =
                 report.map_or((true, true), |report| (report.half_time.is_some(), report.full_time.is_some()));
@@ -344,7 +349,7 @@ impl Cell {
             };
             match &market.rest {
                 Some(rest) if rest.result == result => repeats.extend(has_last.then_some(*id)),
-                Some(_) if !has_any => {}
+                Some(_) if !has_any && !is_abandoned => {}
                 _ => changes.push((*id, result)),
             }
         }

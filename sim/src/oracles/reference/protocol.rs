@@ -421,7 +421,8 @@ impl Cell {
         market.allows(persistence)?;
         let (runner, side, size, price, _) = market.orders[at].unmatched();
         let after = market.exposure_with(account, &[(runner, side, size, price, persistence)], Some(at));
-        if market.margin_for(account, after) > market.margin(account) {
+        let is_on_close = [market.orders[at].persistence, persistence].contains(&Persistence::MarketOnClose);
+        if is_on_close && market.margin_for(account, after) > market.margin(account) {
             return Err(Refusal::PersistenceNotAllowed);
         }
         market.orders[at].persistence = persistence;

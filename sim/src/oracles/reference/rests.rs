@@ -15,7 +15,7 @@ use super::{
 pub struct Rest {
     pub result: MarketResult,
     pub seconds: u32,
-    is_score: bool,
+    pub is_score: bool,
     next: u64,
 }
 

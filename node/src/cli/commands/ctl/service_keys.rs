@@ -21,7 +21,7 @@ pub enum ServiceKeysCommand {
     Create {
         /// A label for the key.
         name: String,
-        /// With commas: trader, payments, support, risk or auditor.
+        /// With commas: trader, odds, payments, support, risk or auditor.
         #[arg(long, required = true, value_delimiter = ',', value_parser = parse::role)]
         role: Vec<Role>,
         /// The addresses or networks that may use it, with commas. By default all may.

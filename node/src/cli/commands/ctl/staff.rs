@@ -23,7 +23,7 @@ pub enum StaffCommand {
     Add {
         /// The name to log in with.
         user: String,
-        /// With commas: trader, payments, support, risk, auditor or admin.
+        /// With commas: trader, odds, payments, support, risk, auditor or admin.
         #[arg(long, required = true, value_delimiter = ',', value_parser = parse::role)]
         role: Vec<Role>,
         /// The person's full name.
