@@ -97,7 +97,8 @@ impl Cell {
             // It ends the time in which a wrong result can be corrected.
             Command::Finalise { market } => {
                 let market = self.market(*market).filter(|_| is_bounded)?;
-                (market.settlement() > 0 && !market.finalised()).then_some(ALWAYS_TRADER)
+                let is_possible = market.settlement() > 0 && !market.finalised();
+                (is_possible && self.require_no_proposal(market.id()).is_ok()).then_some(ALWAYS_TRADER)
             }
             Command::Correct(correction) => {
                 self.check_correction(correction).ok().map(|_| Scrutiny::Always(Role::Risk))

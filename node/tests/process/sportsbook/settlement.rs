@@ -71,7 +71,7 @@ async fn the_risk_of_tickets_counts_towards_four_eyes() {
     for admin in ["ann", "bob"] {
         house.exchange.staff(admin, &["admin"]).await;
     }
-    let policy = json!({"four_eyes": true, "payment_threshold": BALANCE, "market_threshold": 5_000});
+    let policy = json!({"four_eyes": true, "payment_threshold": BALANCE, "market_threshold": 6_000});
     house.operator.ok("PUT", "/v1/policy", policy).await;
     let races = house.races(&[600, 600]).await;
     house.place(&races[..1], json!({"unit": 1_000})).await;

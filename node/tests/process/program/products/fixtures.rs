@@ -47,6 +47,8 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     let played = "2090-08-16,20:00,Ash,Elm,2,1,1,0\n2090-08-18,15:00,Oak,Yew,0,0,,\n";
     import(played, " --no-results", counts(0, 0));
     import(played, "", counts(2, 2));
+    assert_eq!(market.available(1).await, DEPOSIT - 1_000);
+    ctl(&cluster, &format!("results confirm --event {event}"));
     assert_eq!(market.available(1).await, DEPOSIT + 2_000);
     ctl(&cluster, &format!("matches score {event} --full-time 2-2"));
     let report = import(played, "", counts(2, 0));
