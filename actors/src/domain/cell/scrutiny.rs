@@ -355,7 +355,7 @@ fn most_risk(market: &Market, offer: &Offer) -> Minor {
 
 /// Whether the new start is later, or lets the starting prices be fixed sooner.
 fn shifts_start(market: &Market, start: Option<u64>) -> bool {
-    let shifts = |old, new| new > old || new < old && market.awaits_starting_prices();
+    let shifts = |old, new| new > old || new < old && market.has_orders_for_auction();
     market.definition().start.is_some_and(|old| start.is_none_or(|new| shifts(old, new)))
 }
 
@@ -363,5 +363,5 @@ fn shifts_start(market: &Market, start: Option<u64>) -> bool {
 fn hastens(now: Stamp, market: &Market, bet_delay_s: Option<u16>) -> bool {
     let old = market.definition();
     bet_delay_s.is_some_and(|new| new < old.bet_delay_s)
-        || market.awaits_starting_prices() && old.start.is_some_and(|start| start > now)
+        || market.has_orders_for_auction() && old.start.is_some_and(|start| start > now)
 }

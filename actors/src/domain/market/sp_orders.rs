@@ -149,6 +149,11 @@ impl Market {
         self.reconciling() || self.extension.sp.as_ref().is_some_and(|sp| !sp.by_account.is_empty())
     }
 
+    /// Whether an auction now would take a starting-price order, or one that is `MARKET_ON_CLOSE`.
+    pub(crate) fn has_orders_for_auction(&self) -> bool {
+        self.extension.sp.as_ref().is_some_and(|sp| sp.waiting.iter().any(|orders| !orders.is_empty()))
+    }
+
     pub(super) fn matched_at_sp(&self) -> Minor {
         self.extension.sp.as_ref().map_or(Minor::ZERO, |sp| sp.matched)
     }

@@ -576,9 +576,11 @@ impl Cell {
                 } else {
                     *default_non_runners
                 };
+                // Without a catalogue, the cell ignores a policy that a line market cannot have. Front ends refuse it.
+                let is_read = definition.winners > 0 || *options.catalogue != Catalogue::default();
                 let verdict = self.create_market(
                     definition,
-                    options.non_runners.unwrap_or(default),
+                    options.non_runners.filter(|_| is_read).unwrap_or(default),
                     (*options.catalogue).clone(),
                 )?;
                 self.market(MarketId::new(self.id.0, self.created))?.rules.firm =

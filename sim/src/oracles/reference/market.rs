@@ -131,6 +131,8 @@ pub struct Market {
     pub live: Vec<RunnerId>,
     pub orders: Vec<Order>,
     pub fills: Vec<Fill>,
+    /// Also if every fill has become void.
+    pub has_matched: bool,
     /// In the order in which they came, and where to find an account's.
     pub stakes: Vec<Stake>,
     pub stake_of: Table<AccountId, usize>,
@@ -203,6 +205,7 @@ impl Market {
             stakes: vec![],
             stake_of: Table::default(),
             traded: BTreeMap::new(),
+            has_matched: false,
             last: BTreeMap::new(),
             factors: BTreeMap::new(),
             open: BTreeMap::new(),

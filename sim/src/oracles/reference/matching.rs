@@ -336,6 +336,7 @@ impl Market {
         let set = if self.is_reconciling() { Some(Set::Auction(runner)) } else { cross };
         let fill = Fill { runner, price, stake, back, lay, at: self.now, original: price, removals, set };
         self.fills.push(fill);
+        self.has_matched = true;
         self.count(&fill, 1);
     }
 

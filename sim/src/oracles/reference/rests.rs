@@ -72,8 +72,7 @@ impl Cell {
         let Some(spelt) = (rest_s.is_some() || market.rest.is_some()).then(|| market.spelt(result)).transpose()? else {
             return self.close(id, result, is_score);
         };
-        let has_stakes =
-            has_tickets || market.traded.values().flat_map(|prices| prices.values()).any(|stake| *stake > 0);
+        let has_stakes = has_tickets || market.has_matched;
         match (rest_s, market.rest.as_ref().is_some_and(|rest| rest.result == spelt)) {
             (Some(_), true) => {}
             (None, true) => self.end_rest(id),
