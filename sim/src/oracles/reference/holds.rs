@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{CollectKind, CreditKind},
-    types::{AccountId, MarketId},
+    types::{AccountId, MarketId, MarketResult},
 };
 
 use super::{
@@ -72,7 +72,13 @@ impl Market {
         for (old, new) in changes {
             let (win, lose) =
                 (liability(new.stake, new.price) - liability(old.stake, old.price), old.stake - new.stake);
-            let gains = match self.result {
+            let gains = match &self.result {
+                // A late non-runner has left the result, by which it had lost.
+                Some(MarketResult::Fractions(shares))
+                    if self.definition.winners > 0 && shares.iter().all(|(runner, _)| *runner != old.runner) =>
+                {
+                    [lose; 2]
+                }
                 Some(_) => [self.net(|runner| if runner == old.runner { (win, lose) } else { (0, 0) }); 2],
                 None => [win, lose],
             };
