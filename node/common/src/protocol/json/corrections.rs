@@ -189,7 +189,6 @@ impl From<corrections::Correction> for Correction {
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
 pub struct CorrectionPreview {
     /// The matches that become void or get another price, and their backers' stakes.
     pub matches: u64,
@@ -200,12 +199,17 @@ pub struct CorrectionPreview {
     /// The debt that it would create, over all accounts.
     pub would_owe: i64,
     /// What the house gains by rounding the slices of cross-matches, in its worst and in its best result.
+    #[serde(default)]
     pub house_least: i64,
+    #[serde(default)]
     pub house_most: i64,
     /// The tickets of a span that lose legs. At most 1,000. Their accounts' amounts include them.
+    #[serde(default)]
     pub tickets: Vec<CorrectionTicket>,
+    #[serde(default)]
     pub more_tickets: u64,
     /// The bets that would stand of those who would owe. At most 1,000.
+    #[serde(default)]
     pub hedges: Vec<CorrectionHedge>,
 }
 
