@@ -69,6 +69,22 @@ tests:
       - {expr: &mail_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="MailIsStuck"})', eval_time: 15m, exp_samples: []}
       - {expr: *mail_alerts, eval_time: 22m, exp_samples: [{labels: '{alertname="MailIsStuck"}', value: 1}]}
       - {expr: *mail_alerts, eval_time: 30m, exp_samples: []}
+  - name: the mail server refuses a mail for good
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_mails_failed_total{instance="n1"}', values: 0x9 1x80}
+    promql_expr_test:
+      - {expr: &refusal_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="MailIsRefused"})', eval_time: 5m, exp_samples: []}
+      - {expr: *refusal_alerts, eval_time: 12m, exp_samples: [{labels: '{alertname="MailIsRefused"}', value: 1}]}
+      - {expr: *refusal_alerts, eval_time: 80m, exp_samples: []}
+  - name: a moved match waits for 25 hours
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_matches_moved{instance="n1",cell="c0"}', values: 1x1500 0x60}
+    promql_expr_test:
+      - {expr: &move_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname="MovedMatchesWait"})', eval_time: 23h, exp_samples: []}
+      - {expr: *move_alerts, eval_time: 24h30m, exp_samples: [{labels: '{alertname="MovedMatchesWait"}', value: 1}]}
+      - {expr: *move_alerts, eval_time: 25h30m, exp_samples: []}
   - name: a debt holds gains for 90 minutes
     interval: 1m
     input_series:

@@ -94,6 +94,17 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The mail server takes no mail from {{ $labels.instance }}, so nobody can register there."
+      - alert: MailIsRefused
+        expr: increase(stakehold_mails_failed_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has given up on a mail. Its log has the mail server's answer."
+      - alert: MovedMatchesWait
+        expr: sum(max by (cell) (stakehold_matches_moved)) > 0
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: "Bets wait on a match that has moved. `stakehold ctl matches waiting` lists it, to be voided or kept."
       - alert: GainsAreHeld
         expr: sum(max by (cell) (stakehold_correction_debts)) > 0
         for: 1h

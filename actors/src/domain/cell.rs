@@ -46,6 +46,7 @@ mod lost_payments;
 mod lost_withdrawals;
 mod markets;
 mod matches;
+mod moves;
 mod notices;
 mod order_details;
 mod orders;
@@ -209,6 +210,10 @@ pub struct Cell {
     revealed: Arc<BTreeSet<MarketId>>,
     /// The stakes of all accepted tickets that depend on each market, until it is final.
     ticket_stakes: Arc<BTreeMap<MarketId, Minor>>,
+    /// The matches whose start has changed since they had bets.
+    moves: Arc<BTreeMap<EventId, moves::Move>>,
+    /// The last market from before [`format::SELECTION_IDS`].
+    last_old_market: Option<MarketId>,
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
@@ -304,6 +309,8 @@ impl Cell {
             news: Arc::default(),
             pending: Arc::default(),
             revealed: Arc::default(),
+            moves: Arc::default(),
+            last_old_market: None,
             ticket_stakes: Arc::default(),
             admin: AdminState::default(),
             protections: Protections::default(),
@@ -553,6 +560,9 @@ impl Cell {
         if reaches(format::BOUNDED_ACTS) {
             self.admin.grant_odds();
             self.report_open_stakes(ctx);
+        }
+        if reaches(format::SELECTION_IDS) {
+            self.last_old_market = self.market_ids().last();
         }
     }
 

@@ -177,5 +177,14 @@ pub const EXACT_CORRECTIONS: u16 = 13;
 /// Only a stake that has won or lost plays a deposit.
 pub const PLAYED_STAKES: u16 = 13;
 
+/// A match with bets that moves far waits for a trader, and a market's commission can change until its first order.
+pub const MOVED_MATCHES: u16 = 13;
+
+/// The Betfair-compatible API has its own selection ids for a ruled market that is created from this format on.
+pub const SELECTION_IDS: u16 = 13;
+
+/// A deposit at Stripe has a checkout only while Stripe offers one.
+pub const CHECKOUT_ENDS: u16 = 13;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 13;

@@ -723,6 +723,11 @@ impl Exchange {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::result_counts))).collect()
     }
 
+    /// For each local replica, the matches that wait to be voided or kept.
+    pub fn moved_matches(&self) -> Vec<(CellId, u64)> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::moved_matches))).collect()
+    }
+
     /// Whether an upgrade has left staff without four eyes. Only a node with a replica of the home cell can tell.
     pub fn has_unwatched_staff(&self) -> bool {
         self.replicas.get(HOME).is_some_and(|replica| replica.read(Cell::has_unwatched_staff))

@@ -60,6 +60,21 @@ fn a_hold_follows_the_voided_bets_through_a_middleman_and_spares_strangers() {
 }
 
 #[test]
+fn another_result_that_repays_the_debt_ends_the_hold_for_good() {
+    let (mut rig, market) = start(0, MarketFlags::default());
+    let back = hedge(&mut rig, market);
+    rig.win_and_correct(market, When::Settled, void(market, back));
+    rig.settle(market, shares(&[0, 1, 0]));
+    assert_eq!([rig.money(BACKER), rig.money(LAYER)], [[1_000, 0, 0], [OPENING, 0, 0]]);
+    rig.settle(market, shares(&[1, 0, 0]));
+    assert_eq!(
+        [BACKER, LAYER, THIRD].map(|it| rig.money(it)),
+        [[0, 0, 9_000], [OPENING, 0, 0], [OPENING + 9_000, 0, 0]]
+    );
+    assert_eq!(rig.cell().debts(), []);
+}
+
+#[test]
 fn a_hold_follows_a_cross_match() {
     let (mut rig, market) = start(0, MarketFlags { cross_matching: true, ..MarketFlags::default() });
     rig.bet_as(LAYER, rig.order(market, 2, Side::Back, 400, 1_000)).unwrap();

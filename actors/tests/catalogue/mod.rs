@@ -13,6 +13,7 @@ mod holds;
 mod known_outcomes;
 mod markets;
 mod match_prices;
+mod moves;
 mod orders;
 mod payouts;
 mod products;

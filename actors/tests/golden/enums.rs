@@ -67,6 +67,7 @@ fn enum_encoding_is_stable() {
             FillOrKillNotAllowed CashOutPending FinishingOrderRequired
             MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
             NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged ResultPending NamedByRule
+            MatchMoved HasOrders
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

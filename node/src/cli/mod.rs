@@ -25,6 +25,7 @@ use self::commands::{
     completions::{self, CompletionsArgs},
     ctl::{self, CtlLine},
     dev::{self, DevCommand},
+    fake_provider::{self, FakeProviderArgs},
     forecast::{self, ForecastCommand},
     found::{self, FoundArgs},
     health::{self, HealthArgs},
@@ -94,6 +95,7 @@ enum Command {
     Verify(VerifyCommand),
     Witness(WitnessArgs),
     Replay(ReplayArgs),
+    FakeProvider(FakeProviderArgs),
     Report(ReportArgs),
     Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
@@ -112,7 +114,7 @@ const GROUPS: &groups::Groups = &[
     ("Use a cluster", &["ctl", "sink"]),
     ("Protect and recover data", &["backup", "restore", "recover-group", "keys", "recover-token"]),
     ("Check integrity", &["watch", "verify", "witness", "report"]),
-    ("Test and measure", &["replay", "bench", "forecast"]),
+    ("Test and measure", &["replay", "bench", "forecast", "fake-provider"]),
     ("Shell", &["completions"]),
 ];
 
@@ -140,6 +142,7 @@ pub fn run() -> ExitCode {
         Command::Keys(command) => on_runtime(keys::run(command)),
         Command::Verify(command) => verify::run(&command),
         Command::Witness(args) => on_runtime(witness::run(args)),
+        Command::FakeProvider(args) => on_runtime(fake_provider::run(args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Report(args) => on_runtime(report::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),

@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from exchange import program
-from screens import button, go, rows, tabs
+from screens import act, button, go, rows, submit, tabs
 
 
 def test_staff_go_from_the_inbox_to_a_cases_bets_its_customer_and_its_market(cluster, visit, inspect):
@@ -69,3 +69,38 @@ def test_the_inbox_has_only_the_queues_that_a_role_decides(cluster, visit, role,
     page = visit(cluster, "/operator/inbox", cluster.new_staff(f"only-{role}", role))
     expect(page.locator("main h2")).to_have_text([re.compile(f"^{title}") for title in ("Approvals", *titles)])
     expect(page.get_by_role("alert")).to_have_count(0)
+
+
+def test_a_trader_confirms_a_round_and_decides_on_the_matches_that_have_moved(cluster, visit, inspect):
+    backer, layer, moved = cluster.new_account(), cluster.new_account(), []
+    for home in "<b>Fir", "Oak":
+        event, (market, _) = cluster.new_match(home)
+        cluster.bet(layer, market, "LAY", 300, 1_000)
+        cluster.bet(backer, market, "BACK", 300, 1_000)
+        cluster.post(f"/matches/{event}/postpone", start="2099-09-01T12:00Z")
+        moved.append(event)
+    week = [next(cluster.ids) for _ in range(2)]
+    for event in week:
+        fixture = {"home": f"Box {event}", "away": "Yew", "start": int(time.time() * 1000) + 86_400_000}
+        fixture |= {"competition": {"id": 1, "name": "<i>League"}, "markets": [{"rule": "MATCH_ODDS"}]}
+        cluster.call("PUT", f"/matches/{event}", json=fixture)
+
+    page = visit(cluster, "/", cluster.new_staff("scheduler", "trader"))
+    page.get_by_role("link", name="Inbox").click()
+    expect(rows(page, "Moved matches")).to_contain_text(["<b>Fir v Elm", "Oak v Elm"])
+    expect(rows(page, "Matches of <i>League")).to_have_count(2)
+    inspect(page, "inbox-matches")
+    act(page, "Confirm the round", "Open")
+    expect(rows(page, "Matches of <i>League")).to_have_count(0)
+    act(page, "Void <b>Fir v Elm", "Confirm")
+    act(page, "Keep Oak v Elm", "Confirm")
+    expect(rows(page, "Moved matches")).to_have_count(0)
+    markets = [cluster.get(f"/matches/{event}")["markets"][0] for event in [*moved, *week]]
+    states = [(market["status"], market["shut"]) for market in markets]
+    assert states == [("SUSPENDED", "RESULT_PENDING"), ("SUSPENDED", None), ("OPEN", None), ("OPEN", None)]
+
+    page = visit(cluster, f"/operator/markets/{markets[2]['market']}")
+    button(page, "Commission").click()
+    submit(page, "Save", {"Commission": "2.5"})
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    assert cluster.get(f"/markets/{markets[2]['market']}")["commission_bp"] == 250

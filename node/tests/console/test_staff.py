@@ -22,7 +22,9 @@ def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, vi
     button(page, "Use a one-time code").click()
     for label, value in ("One-time code", f" {code} "), ("New password", PASSWORD), ("Repeat", PASSWORD):
         page.get_by_label(label).fill(value)
+    expect(page.get_by_label("User name")).to_have_value("newcomer")
     button(page, "Set password").click()
+    expect(page.get_by_text("Your password is set.")).to_be_visible()
     expect(page.get_by_label("User name")).to_have_value("newcomer")
     sign_in(page, "newcomer", PASSWORD)
     expect(page.get_by_text("Staff need a second factor.")).to_be_visible()

@@ -142,7 +142,7 @@ def serve_cluster(tmp_path_factory):
     program = Path(os.environ["STAKEHOLD_BIN"]).resolve()
 
     @contextmanager
-    def start(flags, init_flags=()):
+    def start(flags, init_flags=(), env=()):
         directory, port = tmp_path_factory.mktemp("serve") / "cluster", str(free_ports(len(flags)))
         init = [program, "init", "--json", "--dir", directory, "--nodes", str(len(flags)), "--cells", str(Cluster.cells)]
         init += init_flags
@@ -154,7 +154,7 @@ def serve_cluster(tmp_path_factory):
             for node, more in enumerate(flags, 1):
                 serve = [program, "serve", "--config", directory / f"n{node}/node.toml", "--log-format", "json", *more]
                 log = stack.enter_context((directory / f"n{node}.log").open("w"))
-                stack.callback(stack.enter_context(subprocess.Popen(serve, stderr=log, env={})).kill)
+                stack.callback(stack.enter_context(subprocess.Popen(serve, stderr=log, env=dict(env))).kill)
             running = Cluster(program, directory, info)
             stack.enter_context(running.http)
 

@@ -1,15 +1,36 @@
 """Runs localstripe on the loopback port that the argument names. Its own command would listen on all interfaces.
 
 localstripe has no disputes and no Checkout, so this adds them in the form of Stripe's API reference. It also refuses
-some amounts as Stripe would, and can act as if all events and PaymentIntents were old.
+some amounts and the fields that Stripe's own types lack, as Stripe would,
+and can act as if all events and PaymentIntents were old.
 """
 
+import importlib
+import re
 import sys
 
+import stripe
 from aiohttp import web
 from localstripe import resources, server
 
 disputes, failed_keys, settings = {}, set(), {}
+
+
+PARAMS = {
+    "/v1/checkout/sessions": ("checkout._session_create_params", "SessionCreateParams"),
+    "/v1/payment_intents": ("_payment_intent_create_params", "PaymentIntentCreateParams"),
+}
+
+
+def is_known(path, field):
+    """Whether the library's types have a field such as `line_items[0][quantity]`."""
+    module, kind = PARAMS[path]
+    types = vars(importlib.import_module(f"stripe.params.{module}"))
+    for name in re.findall(r"[a-z_]+", field.partition("metadata")[0] + "metadata" * ("metadata" in field)):
+        if kind is None or name not in (fields := types[kind].__annotations__):
+            return False
+        kind = next(iter(re.findall(r"\w+CreateParams\w+", str(fields[name]))), None)
+    return True
 
 
 async def put_dispute(request):
@@ -25,7 +46,7 @@ async def list_disputes(request):
     return web.json_response({"object": "list", "data": found, "has_more": False})
 
 
-sessions = {}
+sessions, debits = {}, set()
 CARD = {"number": "4242424242424242", "exp_month": 12, "exp_year": 2099, "cvc": "123"}
 
 
@@ -70,7 +91,10 @@ async def pay_session(request):
         session["amount_total"], session["currency"], payment_method=card.id, metadata=session["intent_metadata"]
     )
     session |= {"status": "complete", "url": None, "payment_intent": intent.id}
-    resources.PaymentIntent._api_confirm(intent.id)
+    if "debit" not in request.query:
+        resources.PaymentIntent._api_confirm(intent.id)
+    else:
+        debits.add(intent.id)
     raise web.HTTPSeeOther(session["success_url"])
 
 
@@ -81,13 +105,22 @@ async def put_settings(request):
 
 @web.middleware
 async def imitate(request, handler):
-    if request.path.startswith("/v1/payment_intents") and "Stripe-Version" not in request.headers:
+    if request.path.startswith("/v1/payment_intents") and request.headers.get("Stripe-Version") != stripe.api_version:
         return web.Response(status=403)
+    if request.method == "POST" and request.path in PARAMS:
+        given = await request.post()
+        is_managed = "mode" in given and given.get("managed_payments[enabled]") != "false"
+        if is_managed or not all(is_known(request.path, field) for field in given):
+            return web.json_response({"error": {"type": "invalid_request_error"}}, status=400)
+    if request.path.rpartition("/")[2] in debits:
+        intent = resources.PaymentIntent._api_retrieve(request.path.rpartition("/")[2])
+        return web.json_response(intent._export() | {"status": "processing"})
     if settings.get("is_all_old") and request.method == "GET" and request.path in ("/v1/events", "/v1/payment_intents"):
         return web.json_response({"object": "list", "data": [], "has_more": False})
     amount = (await request.post()).get("amount") if request.path == "/v1/payment_intents" else None
     if amount == "10":
-        return web.json_response({"error": {"code": "amount_too_small"}}, status=400)
+        error = {"type": "invalid_request_error", "code": "amount_too_small"}
+        return web.json_response({"error": error}, status=400, headers={"Request-Id": "req_1"})
     if amount == "500":
         key = request.headers["Idempotency-Key"]
         headers = {"Idempotent-Replayed": "true"} if key in failed_keys else {}

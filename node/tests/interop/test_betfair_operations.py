@@ -257,7 +257,7 @@ def test_a_repeated_or_refused_change_has_no_effect(cluster, ada):
     bet = {"betId": twice(api.place_orders, limit(size=10)).bet_id}
     assert twice(api.cancel_orders, bet | {"sizeReduction": 2}).size_remaining == 8
     assert twice(api.update_orders, bet | {"newPersistenceType": "PERSIST"}).persistence_type == "PERSIST"
-    assert api.update_orders(market, [bet | {"newPersistenceType": "PERSIST"}]).error_code == "NO_ACTION_REQUIRED"
+    assert codes(api.update_orders(market, [bet | {"newPersistenceType": "PERSIST"}])) == ["NO_ACTION_REQUIRED"] * 2
     bet = {"betId": twice(api.replace_orders, bet | {"newPrice": 4}).bet_id}
     refused = api.replace_orders(market, [bet | {"newPrice": 4.001}, {"betId": 1, "newPrice": 5}])
     assert codes(refused) == ["BET_ACTION_ERROR", "INVALID_ODDS", "INVALID_BET_ID"]
@@ -281,6 +281,8 @@ def test_a_bet_on_a_removed_runner_and_a_stray_limit_order(cluster, ada):
     runners = [{"id": runner, "name": str(runner)} for runner in (1, 2, 3)]
     number = cluster.new_market(runners=runners, flags={"starting_price": True}, non_runners="COVERED")
     cluster.post(f"/v1/markets/{number}/remove-runner", runner=3, factor=1000)
+    refused = ada.betting.place_orders(f"1.{number}", [limit(), limit(runner=3)])
+    assert codes(refused) == ["MARKET_SUSPENDED", "ERROR_IN_ORDER", "RUNNER_REMOVED"]
     cluster.post(f"/v1/markets/{number}/open")
     assert codes(ada.betting.place_orders(f"1.{number}", [limit(runner=3)])) == ["BET_ACTION_ERROR", "RUNNER_REMOVED"]
     at_start = limit() | {"orderType": "MARKET_ON_CLOSE", "marketOnCloseOrder": {"liability": 10}}

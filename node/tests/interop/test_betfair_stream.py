@@ -205,3 +205,42 @@ def test_a_handicap_bet_is_placed_followed_and_settled(cluster, betfair):
         assert {(bet.selection_id, bet.handicap, bet.profit) for bet in cleared} == {(47, -1, 0), (47, -0.75, 45)}
 
     eventually(check_cleared)
+
+
+def test_a_ruled_market_has_betfairs_ids_for_scores_and_others_that_no_table_has(cluster, betfair):
+    event, backer, layer = next(cluster.ids), betfair.client(0), betfair.client(1)
+    rules = [{"rule": "CORRECT_SCORE"}, {"rule": "MATCH_ODDS"}]
+    fixture = {"home": "Ash", "away": "Elm", "start": "2099-06-01T12:00Z", "markets": rules}
+    cluster.http.put(f"/v1/matches/{event}", json=fixture).raise_for_status()
+    market, odds = (one["market"] for one in cluster.post(f"/v1/matches/{event}/open")["markets"])
+    api, name = backer.betting, f"1.{market}"
+    (listed,) = api.list_market_catalogue({"marketIds": [name]}, market_projection=["RUNNER_DESCRIPTION"])
+    names = {runner.selection_id: runner.runner_name for runner in listed.runners}
+    scores = "0-0 1-0 1-1 0-1 2-0 2-1 2-2 1-2 0-2 3-0 3-1 3-2 3-3 2-3 1-3 0-3"
+    assert " ".join(names[selection] for selection in range(1, 17)) == scores
+    assert names[2_000_000_017] == "Any other home win"
+    instruction = filters.place_instruction("LIMIT", 2, "BACK", limit_order=filters.limit_order(price=3, size=2))
+    assert api.place_orders(f"1.{odds}", [instruction]).place_instruction_reports[0].error_code == "INVALID_RUNNER"
+    place(backer, odds, "BACK", 3, 2, runner=2_000_000_002)
+
+    book, orders = follow(betfair, backer, market)
+    place(layer, market, "LAY", 5, 10, runner=2)
+    bet = place(backer, market, "BACK", 5, 12, runner=2)
+    assert cluster.get(f"/v1/markets/{market}/orders/{bet}")["runner"] == 5
+    book.until(lambda cached: [runner.selection_id for runner in cached.runners if runner.total_matched] == [2])
+    orders.until(lambda cached: [(one.selection_id, one.size_matched) for one in cached.orders] == [(2, 10)])
+    assert api.list_runner_book(name, 2)[0].runners[0].total_matched == 10
+    (profit,) = api.list_market_profit_and_loss([name])
+    assert [one.selection_id for one in profit.profit_and_losses if one.if_win > 0] == [2]
+    (replaced,) = api.replace_orders(name, [{"betId": bet, "newPrice": 6}], lightweight=True)["instructionReports"]
+    assert replaced["placeInstructionReport"]["instruction"]["selectionId"] == 2
+    assert {order.selection_id for order in api.list_current_orders(market_ids=[name]).orders} == {2}
+    scores = {"half_time": {"home": 0, "away": 0}, "full_time": {"home": 1, "away": 0}}
+    cluster.post(f"/v1/matches/{event}/score", confirmed=True, **scores)
+    book.until(lambda cached: [runner.selection_id for runner in cached.runners if runner.status == "WINNER"] == [2])
+
+    def check_cleared():
+        cleared = api.list_cleared_orders(runner_ids=[{"marketId": name, "selectionId": 2}]).orders
+        assert [(order.selection_id, order.profit) for order in cleared] == [(2, 40)]
+
+    eventually(check_cleared)

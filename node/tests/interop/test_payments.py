@@ -3,6 +3,8 @@
 import base64
 import itertools
 import json
+import os
+import re
 import socket
 import subprocess
 import sys
@@ -153,14 +155,16 @@ def test_a_dispute_takes_what_stripe_has_withdrawn_whatever_its_status(node, pro
     assert [case["rule"] for case in node.get("/v1/cases")["cases"]] == ["chargeback"]
 
 
-@pytest.mark.parametrize(("amount", "logged"), [(10, "amount_too_small"), (500, '"status":500')])
+@pytest.mark.parametrize(
+    ("amount", "logged"), [(10, ["amount_too_small", "invalid_request_error", "req_1"]), (500, ['"status":500'])]
+)
 def test_a_refusal_or_a_stored_error_fails_the_deposit_and_is_logged(node, amount, logged):
     path = f"{Deposit(node).account}/payments/deposits"
 
     def check_failed():
         payment = node.post(path, amount=amount, reference="odd")
         assert payment["status"] == "FAILED"
-        assert any(payment["id"] in line and logged in line for line in node.log(0).splitlines())
+        assert any(all(word in line for word in [payment["id"], *logged]) for line in node.log(0).splitlines())
 
     eventually(check_failed)
 
@@ -231,6 +235,15 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
         cases = node.get(f"/v1/cases?account={paid.payment['account']}")["cases"]
         assert [case["rule"] for case in cases] == ["chargeback"]
 
+        debit = Deposit(node)
+        httpx.post(f"{provider}/_config/pay/{debit.intent}?debit")
+
+        def check_pending():
+            send(node, "stripe", session.replace(paid.payment["provider_id"], debit.intent))
+            payment = node.get(f"{debit.account}/payments/{debit.payment['payment']}")
+            assert (payment["status"], payment["checkout"], debit.available()) == ("OPEN", None, 0)
+
+        eventually(check_pending)
         node.post(f"{unpaid.account}/time-out", hours=24)
 
         def check_failed():
@@ -238,3 +251,33 @@ def test_checkout_is_paid_on_its_page_refunded_disputed_or_expired(serve_cluster
 
         eventually(check_failed)
         assert stripe.checkout.Session.retrieve(unpaid.intent).status == "expired"
+
+
+def test_the_fields_that_the_adapter_reads_are_in_the_types_of_its_api_version():
+    directory = Path(__file__).parents[2] / "server/src/server/payments"
+    source = "".join((directory / name).read_text() for name in ("stripe.rs", "checkout.rs"))
+    kinds = {"Intent": stripe.PaymentIntent, "Session": stripe.checkout.Session}
+    kinds |= {name: getattr(stripe, name) for name in ("Charge", "Dispute", "BalanceTransaction")}
+    for name, kind in kinds.items():
+        body = re.search(rf"struct {name} {{(.*?)\n}}", source, re.DOTALL)[1]
+        fields = set(re.findall(r"^ +(?:pub )?(\w+): ", body, re.MULTILINE)) - {"own_id"}
+        assert fields
+        assert fields <= set(kind.__annotations__), name
+
+
+def test_the_fake_provider_serves_a_cluster_from_init(serve_cluster, tmp_path):
+    command = [os.environ["STAKEHOLD_BIN"], "fake-provider", "--dir", tmp_path / "new", "--port", "0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={}) as fake:
+        try:
+            printed = itertools.islice((line.strip() for line in fake.stdout if line.startswith("STAKEHOLD_")), 2)
+            settings = [line.removeprefix("STAKEHOLD_").partition("=") for line in printed]
+            with serve_cluster([[f"--{name.lower().replace('_', '-')}={value}" for name, _, value in settings]]) as node:
+                deposit = Deposit(node)
+                httpx.post(f"{deposit.payment['checkout']}/pay")
+
+                def check_captured():
+                    assert deposit.available() == 5000
+
+                eventually(check_captured)
+        finally:
+            fake.kill()

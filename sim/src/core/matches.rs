@@ -46,6 +46,12 @@ impl Run {
                 MatchAction::Rename { home, away, reference }
             }
             47..77 if self.has_tickets => return self.price_match(event),
+            // On both sides of three days, also in two steps.
+            77 if self.has_rests => {
+                MatchAction::Schedule { start: Some(self.now + self.rng.pick(&[40, 72, 80]) * 3_600_000), reference }
+            }
+            78..83 if self.has_rests => MatchAction::Keep { reference },
+            83 if self.has_rests => self.new_commission(reference),
             _ => return,
         };
         self.on_event(event, action);
@@ -69,7 +75,16 @@ impl Run {
         self.events.push(event);
         let fixture = self.fixture(event);
         self.on_event(event, MatchAction::Create(fixture));
+        if self.has_rests && self.rng.percent(30) {
+            let action = self.new_commission(Reference::new(&format!("commission-{event}")).expect("visible ASCII"));
+            self.on_event(event, action);
+        }
         self.on_event(event, MatchAction::Open);
+    }
+
+    fn new_commission(&mut self, reference: Reference) -> MatchAction {
+        let markets = Vec::from_iter(self.markets.last().copied().filter(|_| self.rng.percent(30)));
+        MatchAction::SetCommission { commission_bp: *self.rng.pick(&[0, 200, 500]), markets, reference }
     }
 
     fn kick_off(&mut self) -> Option<u64> {

@@ -395,6 +395,7 @@ fn name(refusal: Refusal) -> &'static str {
         FillOrKillNotAllowed CashOutPending FinishingOrderRequired
         MarketDecided NoStartTime MatchBegun ScoreConflict NotAMatch OtherTeams EventTooLarge NotVerified
         NothingToCorrect CorrectionTooLarge CorrectionUnpaid RelatedMarketChanged ResultPending NamedByRule
+        MatchMoved HasOrders
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded

@@ -209,6 +209,8 @@ impl Cell {
             AdminQuery::PendingResults(Some(id)) => {
                 AdminOutcome::PendingResults(Vec::from_iter(self.pending_result(*id)))
             }
+            AdminQuery::WaitingMatches(now) => AdminOutcome::WaitingMatches(self.waiting_matches(*now)),
+            AdminQuery::NewRule(id) => AdminOutcome::NewRule(self.new_rule(*id)),
             AdminQuery::WrongResults => AdminOutcome::WrongResults(self.wrong_results()),
             AdminQuery::Aftermath(correction, debtors) => AdminOutcome::Aftermath(self.aftermath(correction, debtors)),
             AdminQuery::VoidedTickets(legs) => {

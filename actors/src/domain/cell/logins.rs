@@ -143,6 +143,10 @@ impl Cell {
             LoginQuery::Namesakes(mark) => {
                 LoginOutcome::Namesakes(self.admin.people.namesakes.get(&mark).cloned().unwrap_or_default())
             }
+            LoginQuery::CodeUser(holder, code, now) => {
+                let user = self.logins.reset_user(now, holder, code).or_else(|| self.recovery_user(now, holder, code));
+                user.map_or(LoginOutcome::Denied, LoginOutcome::User)
+            }
             LoginQuery::Enrolment(holder) => LoginOutcome::Enrolment(self.logins.enrolment(holder)),
             LoginQuery::Factors(holder) => LoginOutcome::Factors(self.logins.factors(holder)),
         })

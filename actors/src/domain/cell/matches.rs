@@ -11,8 +11,8 @@ use crate::domain::{
     listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
     market::Market,
     matches::{
-        EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, RuledMarket, Scoreboard,
-        Scored,
+        EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, RuleKind, RuledMarket,
+        Scoreboard, Scored,
     },
     oversight::corrections::Fix,
     retries::{content::content, references::Stored},
@@ -60,6 +60,20 @@ impl Cell {
                     cell.rename_teams(ctx, event, home, away).map(|()| Stored::Done)
                 });
             }
+            MatchAction::Keep { reference } => {
+                return self.operator_call(reference, content, |cell| {
+                    cell.keep_match(event);
+                    Ok(Stored::Done)
+                });
+            }
+            MatchAction::SetCommission { commission_bp, markets: named, reference } => {
+                return self.operator_call(reference, content, |cell| {
+                    for id in cell.without_orders(event, named)? {
+                        cell.transition(ctx, id, |market, changes| market.set_commission(*commission_bp, changes))?;
+                    }
+                    Ok(Stored::Done)
+                });
+            }
             MatchAction::Score { reference, .. }
             | MatchAction::Void { reference }
             | MatchAction::Abandon { reference } => {
@@ -105,6 +119,24 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
+    /// Those of the named markets, or of all, whose terms nobody has accepted yet.
+    pub(super) fn without_orders(&self, event: EventId, named: &[MarketId]) -> Result<Vec<MarketId>, Refusal> {
+        let all = self.markets_in(event)?;
+        if named.iter().any(|id| !all.contains(id)) {
+            return Err(Refusal::UnknownMarket);
+        }
+        let chosen = all.iter().copied().filter(|id| named.is_empty() || named.contains(id));
+        let unused = Vec::from_iter(chosen.filter(|id| self.market(*id).is_some_and(Market::is_unused)));
+        if unused.is_empty() { Err(Refusal::HasOrders) } else { Ok(unused) }
+    }
+
+    /// The kind of a ruled market that was created in [`format::SELECTION_IDS`] or later.
+    pub(super) fn new_rule(&self, id: MarketId) -> Result<Option<RuleKind>, Refusal> {
+        let scored = self.scored(self.market(id).ok_or(Refusal::UnknownMarket)?);
+        let is_new = self.format >= format::SELECTION_IDS && Some(id) > self.last_old_market;
+        Ok(scored.filter(|_| is_new).map(|scored| scored.rule.kind))
+    }
+
     /// The match, if its teams can still change.
     pub(super) fn renamable(&self, event: EventId) -> Result<&Match, Refusal> {
         let known = self.matches.get(&event).ok_or(Refusal::NotAMatch)?;
@@ -146,6 +178,9 @@ impl Cell {
         let Some(known) = self.matches.get(&market.definition().event) else { return Ok(()) };
         if known.decides(id, known.board) {
             return Err(Refusal::MarketDecided);
+        }
+        if self.has_moved(market.definition().event) {
+            return Err(Refusal::MatchMoved);
         }
         let start = known.start.ok_or(Refusal::NoStartTime)?;
         let has_begun = start <= now || known.board.live.is_some();
@@ -241,6 +276,7 @@ impl Cell {
     }
 
     fn schedule_event(&mut self, ctx: &mut ApplyContext<'_>, event: EventId, markets: &[MarketId], start: Option<u64>) {
+        self.note_move(ctx, event, start);
         if start.is_none_or(|start| start <= ctx.stamp) {
             self.suspend_all(ctx, event);
         }

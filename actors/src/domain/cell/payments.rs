@@ -1,5 +1,6 @@
 //! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::money::payments).
 
+use crate::domain::money::payments::Provider;
 use stakehold_raft::machine::Stamp;
 
 use super::{
@@ -216,7 +217,11 @@ impl Cell {
 
     /// An observation may be older than a revision, so it must not bring back what that has removed.
     fn observing(&self, now: Stamp, payment: &Payment, seen: &Observation) -> Result<Payment, &'static str> {
-        let next = payment.observing(now, seen)?;
+        let mut next = payment.observing(now, seen)?;
+        // A generic provider may give the checkout only once.
+        if self.format >= format::CHECKOUT_ENDS && seen.provider == Provider::Stripe && seen.checkout.is_none() {
+            next.checkout = None;
+        }
         Ok(if self.payments.marks.get(&payment.number) == Some(&Mark::Revised) { payment.clone() } else { next })
     }
 

@@ -1,5 +1,6 @@
 //! Registers [people](crate::domain::oversight::person), verifies them, recovers their passwords and erases them.
 
+use crate::domain::oversight::login::UserName;
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
@@ -117,6 +118,14 @@ impl Cell {
         let password = self.logins.password(Holder::Account(account))?;
         self.admin.standing(account).require_active().ok()?;
         self.admin.people.accounts.get_mut(&account).filter(|person| person.details.is_some()).zip(Some(password))
+    }
+
+    /// The user for whom this code of a recovery link is valid.
+    pub(super) fn recovery_user(&self, now: Stamp, holder: Holder, code: Digest) -> Option<UserName> {
+        let Holder::Account(account) = holder else { return None };
+        let (given, present) =
+            self.admin.people.accounts.get(&account)?.recovery.as_ref().zip(self.logins.password(holder))?;
+        self.login(holder).ok()?.user.filter(|_| (given.code, given.password) == (code, present) && now < given.expires)
     }
 
     fn recover_password(&mut self, now: Stamp, account: AccountId, code: Digest, new: PasswordHash) -> Option<()> {

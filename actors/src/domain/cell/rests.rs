@@ -46,11 +46,10 @@ impl Cell {
         let market = self.market(id).ok_or(Refusal::UnknownMarket)?;
         let checked = market.first_result(result.clone())?;
         let is_repeat = self.pending.get(&id).is_some_and(|pending| pending.result == checked);
-        let has_tickets = self.sportsbook.listings.get(&id).is_some_and(|listing| !listing.subscribers.is_empty());
         match ctx.mandate.rest_s {
             Some(_) if is_repeat => {}
             None if is_repeat => self.pay_pending(ctx, id),
-            Some(ticks @ 1..) if has_tickets || market.at_stake().is_positive() => {
+            Some(ticks @ 1..) if self.has_stakes(market) => {
                 let (giver, given) = (ctx.mandate.actor.unwrap_or(Actor::Operator), ctx.stamp);
                 let next_tick = given.saturating_add(2 * TICK_MS - 1) / TICK_MS * TICK_MS;
                 let pending = Pending { result: checked, giver, given, is_score, ticks_left: Some(ticks), next_tick };
@@ -61,6 +60,12 @@ impl Cell {
             _ => self.begin_payout(ctx, id, is_score, |market, changes| market.begin_settlement(result, changes))?,
         }
         Ok(())
+    }
+
+    /// Whether a matched bet or a ticket depends on the market.
+    pub(super) fn has_stakes(&self, market: &Market) -> bool {
+        let listing = self.sportsbook.listings.get(&market.id());
+        listing.is_some_and(|listing| !listing.subscribers.is_empty()) || market.at_stake().is_positive()
     }
 
     pub(super) fn pay_pending(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {

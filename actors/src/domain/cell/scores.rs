@@ -49,6 +49,9 @@ impl Cell {
             _ => return Ok(ruling),
         };
         let known = self.matches.get(&event).ok_or(Refusal::NotAMatch)?;
+        if self.has_moved(event) && report.is_none_or(|report| report != report.goal()) {
+            return Err(Refusal::MatchMoved);
+        }
         let board = match report {
             Some(report) => known.board.with(report)?,
             None if known.board.full_time.is_some() => return Err(Refusal::ScoreConflict),

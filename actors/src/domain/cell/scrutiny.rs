@@ -275,6 +275,16 @@ impl Cell {
             MatchAction::TurnInPlay { bet_delay_s } => {
                 self.exposing(markets, |market| hastens(now, market, bet_delay_s))
             }
+            // The match stays shut until it is kept, so that is the act that counts.
+            MatchAction::Schedule { start, .. } if self.would_wait(event, start) => None,
+            MatchAction::Keep { .. } => self.exposing(markets, |_| self.has_moved(event)),
+            // Customers may have seen the terms of a market that has opened, and an accomplice would be the first to bet.
+            MatchAction::SetCommission { markets: ref named, .. } => {
+                let changed =
+                    self.without_orders(event, named).ok().filter(|_| is_bounded && call.validate().is_ok())?;
+                let has_opened = |id| self.market(id).is_some_and(|market| market.status() != MarketStatus::Inactive);
+                changed.into_iter().any(has_opened).then_some(ALWAYS_TRADER)
+            }
             // Without a start, a match cannot open at all.
             MatchAction::Schedule { start, .. } => match self.matches.get(&event) {
                 Some(known) => {

@@ -175,7 +175,8 @@ impl Cell {
         let admin = &self.admin;
         let small = (admin.safeguards, &*admin.tallies, &admin.feed_timeouts, &*self.lost_withdrawals, &*self.news);
         let results = (&*self.pending, &*self.revealed, &*self.ticket_stakes);
-        iter::once_with(move || bytes(&(small, results))).chain(admin.people.care.chunks())
+        iter::once_with(move || bytes(&(small, results, (&*self.moves, self.last_old_market))))
+            .chain(admin.people.care.chunks())
     }
 
     fn read_safeguards(&mut self, bytes: &mut &[u8]) -> Result<(), String> {
@@ -184,6 +185,8 @@ impl Cell {
         let (pending, revealed, ticket_stakes) = take(bytes, "pending results")?;
         (self.pending, self.revealed, self.ticket_stakes) =
             (Arc::new(pending), Arc::new(revealed), Arc::new(ticket_stakes));
+        let (moves, last_old_market) = take(bytes, "moved matches")?;
+        (self.moves, self.last_old_market) = (Arc::new(moves), last_old_market);
         admin.people.care = Care::read(bytes).map_err(|e| format!("the snapshot's links are unreadable: {e}"))?;
         (self.lost_withdrawals, self.news) = (Arc::new(lost), Arc::new(news));
         Vec::from_iter(self.market_ids()).into_iter().for_each(|id| self.derive_guards(id));
@@ -336,6 +339,8 @@ impl Cell {
             news: Arc::default(),
             pending: Arc::default(),
             revealed: Arc::default(),
+            moves: Arc::default(),
+            last_old_market: None,
             ticket_stakes: Arc::default(),
             admin,
             protections,

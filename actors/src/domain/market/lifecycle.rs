@@ -95,9 +95,18 @@ impl Market {
 
     /// Cancels the unmatched orders that do not persist.
     pub(crate) fn cancel_lapsing(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.cancel_by(out, |persistence| persistence == Persistence::Lapse)
+    }
+
+    /// Cancels all unmatched orders but those for the starting price, which may be bound.
+    pub(crate) fn cancel_unmatched(&mut self, out: &mut Changes) -> Result<(), Refusal> {
+        self.cancel_by(out, |persistence| persistence != Persistence::MarketOnClose)
+    }
+
+    fn cancel_by(&mut self, out: &mut Changes, is_cancelled: fn(Persistence) -> bool) -> Result<(), Refusal> {
         self.begin(out);
         self.allows_changes()?;
-        self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Cancelled));
+        self.withdraw_all(out, |order| is_cancelled(order.persistence).then_some(WithdrawReason::Cancelled));
         self.finish(out, false);
         Ok(())
     }

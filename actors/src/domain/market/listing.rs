@@ -108,6 +108,18 @@ impl Market {
         Ok(())
     }
 
+    /// Whether no order has come, or can be in its bet delay.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.status != MarketStatus::Closed && !self.in_play && self.orders.len() == 0
+    }
+
+    pub(crate) fn set_commission(&mut self, commission_bp: u32, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        let old = std::mem::replace(&mut self.definition.commission_bp, commission_bp);
+        self.report(out, old != commission_bp);
+        Ok(())
+    }
+
     pub(super) fn check_persistence(
         &self,
         account: AccountId,

@@ -1,10 +1,14 @@
 //! Matches: events whose markets one score settles, and the calls that act on all markets of any event.
 
 mod rule;
+mod waiting;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::rule::{Rule, RuleKind};
+pub use self::{
+    rule::{Rule, RuleKind},
+    waiting::{MOVE_DAYS_MAX, Wait, WaitingMatch},
+};
 use super::{
     format,
     listing::{
@@ -56,7 +60,7 @@ pub enum MatchAction {
     Void {
         reference: Reference,
     },
-    /// Settles what the present score has decided, and voids the rest. This and the next need format 13.
+    /// Settles what the present score has decided, and voids the rest. This and those below need format 13.
     Abandon {
         reference: Reference,
     },
@@ -64,6 +68,16 @@ pub enum MatchAction {
     Rename {
         home: String,
         away: String,
+        reference: Reference,
+    },
+    /// Lets the bets stand on a match that has [moved](Wait::Moved).
+    Keep {
+        reference: Reference,
+    },
+    /// For those of these markets that have no order. An empty list means all.
+    SetCommission {
+        commission_bp: u32,
+        markets: Vec<MarketId>,
         reference: Reference,
     },
 }
@@ -147,24 +161,32 @@ pub struct MatchMarket {
 
 impl MatchCall {
     pub fn reference(&self) -> Option<&Reference> {
-        use MatchAction::{Abandon, Create, Open, Rename, Schedule, Score, Suspend, TurnInPlay, Void};
+        use MatchAction::{
+            Abandon, Create, Keep, Open, Rename, Schedule, Score, SetCommission, Suspend, TurnInPlay, Void,
+        };
         match &self.action {
             Schedule { reference, .. }
             | Score { reference, .. }
             | Void { reference }
             | Abandon { reference }
+            | Keep { reference }
+            | SetCommission { reference, .. }
             | Rename { reference, .. } => Some(reference),
             Create(_) | Open | Suspend | TurnInPlay { .. } => None,
         }
     }
 
     pub(crate) fn reference_mut(&mut self) -> Option<&mut Reference> {
-        use MatchAction::{Abandon, Create, Open, Rename, Schedule, Score, Suspend, TurnInPlay, Void};
+        use MatchAction::{
+            Abandon, Create, Keep, Open, Rename, Schedule, Score, SetCommission, Suspend, TurnInPlay, Void,
+        };
         match &mut self.action {
             Schedule { reference, .. }
             | Score { reference, .. }
             | Void { reference }
             | Abandon { reference }
+            | Keep { reference }
+            | SetCommission { reference, .. }
             | Rename { reference, .. } => Some(reference),
             Create(_) | Open | Suspend | TurnInPlay { .. } => None,
         }
@@ -174,6 +196,7 @@ impl MatchCall {
     pub(crate) fn format(&self) -> u16 {
         match self.action {
             MatchAction::Abandon { .. } | MatchAction::Rename { .. } => format::RESULTS_REST,
+            MatchAction::Keep { .. } | MatchAction::SetCommission { .. } => format::MOVED_MATCHES,
             _ => format::MATCHES,
         }
     }
@@ -204,7 +227,17 @@ impl MatchCall {
                 require(is_possible, "half_time", "cannot exceed a later score, and `live` must equal `full_time`")
             }
             MatchAction::Rename { home, away, .. } => validate_teams(home, away),
-            MatchAction::Open | MatchAction::Suspend | MatchAction::Void { .. } | MatchAction::Abandon { .. } => Ok(()),
+            MatchAction::SetCommission { commission_bp, markets, .. } => within(
+                "commission_bp",
+                *commission_bp,
+                0..=10_000,
+            )
+            .and(entries("markets", markets.len(), EVENT_MARKETS_MAX)),
+            MatchAction::Open
+            | MatchAction::Suspend
+            | MatchAction::Keep { .. }
+            | MatchAction::Void { .. }
+            | MatchAction::Abandon { .. } => Ok(()),
         }
     }
 }

@@ -93,6 +93,8 @@ impl Problem {
             | Refusal::RelatedMarketChanged
             | Refusal::ResultPending
             | Refusal::NamedByRule
+            | Refusal::MatchMoved
+            | Refusal::HasOrders
             | Refusal::ScoreConflict
             | Refusal::NotAMatch
             | Refusal::OtherTeams

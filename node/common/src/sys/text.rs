@@ -2,18 +2,22 @@
 
 use std::io::Read;
 
-use encoding_rs::UTF_8;
+use encoding_rs::{UTF_8, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// The text of a whole file, with `\n` for every kind of line end. It is UTF-8, or UTF-16 with a byte order mark.
 ///
-/// Other bytes become U+FFFD, which a caller refuses where it matters. A guessed code page is often wrong for a list of
-/// names, and a misspelt team would be another match.
+/// Other bytes become U+FFFD, which a caller refuses where it matters.
 pub fn decode(bytes: &[u8]) -> String {
     let (text, ..) = UTF_8.decode(bytes);
     text.replace("\r\n", "\n").replace('\r', "\n")
+}
+
+/// As [`decode`], for a list that may be in Windows-1252, as older ones and Excel's plain CSV are.
+pub fn decode_western(bytes: &[u8]) -> String {
+    decode(if str::from_utf8(bytes).is_ok() { UTF_8 } else { WINDOWS_1252 }.decode(bytes).0.as_bytes())
 }
 
 /// Converts a stream that begins with a byte order mark to UTF-8, and passes any other on as it is.

@@ -16,6 +16,8 @@ import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { confirmButton, readResults } from "./result.js";
 
+/** @typedef {{ event: number, name: string }} Named */
+
 const POLL_MS = 1000;
 /** @type {Record<string, [label: string, effect: string]>} */
 const PERIODS = {
@@ -44,7 +46,7 @@ function openScore(match, done) {
 }
 
 /**
- * @param {Match} match @param {string} verb @param {object} fields @param {Child} body @param {() => void} done
+ * @param {Named} match @param {string} verb @param {object} fields @param {Child} body @param {() => void} done
  * @param {boolean} [rests] Whether its results rest even if the operator's token gives them.
  */
 function confirm({ event, name }, verb, fields, body, done, rests) {
@@ -107,10 +109,30 @@ function openKickOff({ event }, done) {
 }
 
 /** @param {Match} match @param {() => void} done */
+function openCommission({ event }, done) {
+  const rate = decimalInput();
+  openForm({
+    title: "Change the commission",
+    action: "Save",
+    explained: true,
+    body: field("Commission in %", rate, "Markets that have an order or are in play keep theirs."),
+    submit: (reference, options) => write("POST", `/matches/${event}/commission`,
+      { commission_bp: parseDecimal(rate.value, 2, "commission"), reference }, options).then(done),
+  });
+}
+
+/** @param {Named} match @param {() => void} done */
+export const openVoid = (match, done) =>
+  confirm(match, "void", {}, h("p", "", "Every market without a result becomes void, and its stakes are returned."), done);
+
+/** @param {Named} match @param {() => void} done */
+export const openKeep = (match, done) =>
+  confirm(match, "keep", {}, h("p", "", "The bets stand for the new date. The markets stay shut until you open them."), done);
+
+/** @param {Match} match @param {() => void} done */
 function actions(match, done) {
   const atOnce = (/** @type {string} */ verb) => () =>
     send("POST", `/matches/${match.event}/${verb}`).then(done, showFailure);
-  const voiding = h("p", "", "Every market without a result becomes void, and its stakes are returned.");
   const unsettled = match.markets.filter(({ status, shut }) => status !== "CLOSED" && shut !== "RESULT_PENDING");
   return h("div", "row pad",
     match.home && button("Report score", () => openScore(match, done), { class: "button primary" }),
@@ -119,7 +141,9 @@ function actions(match, done) {
       button("Open all", atOnce("open")),
       button("All in play", () => openKickOff(match, done)),
       button("Postpone", () => openPostponement(match, done)),
-      button("Void all", () => confirm(match, "void", {}, voiding, done)),
+      button("Commission", () => openCommission(match, done)),
+      button("Void all", () => openVoid(match, done)),
+      unsettled.some(({ shut }) => shut === "MATCH_MOVED") && button("Keep bets", () => openKeep(match, done)),
     ],
     match.home && !match.full_time && button("Abandon", () => openAbandonment(match, done)),
     match.home && unsettled.length === match.markets.length && button("Teams", () => openTeams(match, done)));

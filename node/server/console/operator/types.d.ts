@@ -138,3 +138,7 @@ interface Members {
   join_tokens: JoinToken[];
   warnings: string[];
 }
+type WaitingMatch = {
+  event: number; name: string; competition: string | null; start: number | null;
+  cause: "MOVED" | "UNOPENED" | "SUSPENDED"; moved_from: number | null; at_stake: number | null;
+};

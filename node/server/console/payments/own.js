@@ -34,8 +34,9 @@ function openPayment(list, done) {
 /** @param {Payment} payment */
 function checkout({ status, checkout: target, amount }) {
   if (status !== "OPEN") return null;
+  if (!target) return h("small", "muted", "The provider is processing it.");
   // Without Stripe Checkout, this is a secret for Stripe's script, which this page may not load.
-  if (!/^https?:\/\//.test(target ?? "")) return h("small", "muted", "Pay on the operator's own site.");
+  if (!/^https?:\/\//.test(target)) return h("small", "muted", "Pay on the operator's own site.");
   return h("a", { class: "button primary", href: target, target: "_blank", rel: "noreferrer" }, `Pay ${money(amount)}`);
 }
 

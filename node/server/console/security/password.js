@@ -48,15 +48,19 @@ export function openPassword({ path, isOwn, refresh }, { user, has_password }) {
 export function redeemForm(done, other, value) {
   const [code, password] = [h("input", { value, autocomplete: "off", spellcheck: "false" }), newPasswordFields()];
   const source = "From your invitation, or from a reset of your login.";
+  const denial = value ? "This link is used or expired, or a later one has replaced it. Ask for another."
+    : "The code is wrong, used or expired, or still waits for approval.";
+  /** @param {string} [chosen] */
+  const redeem = async (chosen) => sendAnonymously("/login/reset",
+    { code: requiredText(code, "code").replace(/[\s\p{Cf}]/gu, ""), password: chosen }, denial);
+  // A password manager stores the new password under this name. A bad code gets its message when the form is sent.
+  const user = userInput("", true);
+  code.onchange = () => redeem().catch(() => ({ user: "" })).then((answer) => (user.value = answer.user));
+  if (value) code.dispatchEvent(new Event("change"));
   return inlineForm({
-    body: [!value && field("One-time code", code, source), password.body],
+    body: [!value && field("One-time code", code, source), field("User name", user), password.body],
     action: "Set password",
     other,
-    async submit() {
-      const body = { code: requiredText(code, "code").replace(/[\s\p{Cf}]/gu, ""), password: password.read() };
-      const denial = value ? "This link is used or expired, or a later one has replaced it. Ask for another."
-        : "The code is wrong, used or expired, or still waits for approval.";
-      done((await sendAnonymously("/login/reset", body, denial)).user);
-    },
+    submit: async () => done((await redeem(password.read())).user),
   }).element;
 }

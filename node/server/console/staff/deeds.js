@@ -22,11 +22,12 @@ const ACTIONS = {
   abandon: "Abandon match", set_teams: "Rename teams", confirm_result: "Confirm pending result",
   void_span: "Void a span of an event", set_match_odds: "Feed a match's fixed odds", put_event: "Set event details",
   finalise: "Make result final", open: "Open market", in_play: "Turn in play", event_in_play: "Turn event in play",
-  reconcile: "Fix starting prices",
+  reconcile: "Fix starting prices", keep_match: "Keep a moved match",
 };
 /** @type {Record<string, string>} Likewise. */
 const REFUSALS = {
   RESULT_PENDING: "Its result is pending", NAMED_BY_RULE: "Its rule names the market and its runners",
+  MATCH_MOVED: "The match has moved, and is to be voided or kept",
 };
 /** The runners' numbers in lists of prices, which hold nobody's own text. */
 const PRICED = /\d+(?=: )/g;

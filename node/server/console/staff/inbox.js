@@ -6,6 +6,7 @@ import { h, patch } from "../core/dom.js";
 import { dateTime, money } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { manageLink, pendingTable, readResults } from "../operator/result.js";
+import { waitingMatches } from "../operator/waiting.js";
 import { paymentQueue } from "../payments/all.js";
 import { winnersText } from "../trading/score.js";
 import { openForm } from "../ui/dialog.js";
@@ -124,6 +125,7 @@ export function inboxScreen(root, signal) {
   root.append(heading("Inbox", "What waits for your decision."), h("div", "stack inbox",
     may("runMarkets") && results(signal),
     pendingApprovals(signal),
+    may("runMarkets") && waitingMatches(signal),
     (may("pay") || may("restrict")) && lostWithdrawals(signal),
     may("pay") && [
       payments("Withdrawals to approve", "awaiting_approval"), payments("Requested payments", "requested"),

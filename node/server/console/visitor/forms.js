@@ -15,7 +15,7 @@ const MAIL_POLL_MS = 2000;
 
 /** @param {string} path @param {object} body */
 const post = (path, body) => send("POST", path, body, { bearer: null });
-const emailInput = () => h("input", { inputmode: "email", autocomplete: "email", autocapitalize: "none" });
+const emailInput = () => h("input", { inputmode: "email", autocomplete: "username", autocapitalize: "none" });
 
 /**
  * A form that shows an error at the field with which its message begins.

@@ -240,6 +240,8 @@ fn batch_requests() -> Vec<Request> {
         on_event(MatchAction::Score { report: samples::match_view().board, reference: r() }),
         on_event(MatchAction::Void { reference: r() }),
         on_event(MatchAction::Abandon { reference: r() }),
+        on_event(MatchAction::Keep { reference: r() }),
+        on_event(MatchAction::SetCommission { commission_bp: 250, markets: vec![MarketId(7)], reference: r() }),
         on_event(MatchAction::Rename { home: "Ash".into(), away: "Elm".into(), reference: r() }),
         Request::ConfirmedMatch(Box::new(MatchCall {
             event: EventId(1),

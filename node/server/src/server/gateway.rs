@@ -123,6 +123,10 @@ impl Backend for Gateway {
         self.0.result_counts()
     }
 
+    fn moved_matches(&self) -> Vec<(CellId, u64)> {
+        self.0.moved_matches()
+    }
+
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         self.0.identities_pending()
     }

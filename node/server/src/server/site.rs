@@ -1,39 +1,32 @@
 //! Builds the public [`Site`] from the settings: the logo, the mail server and the provider that checks identities.
 
-use std::{path::Path, sync::Arc, time::Duration};
+mod smtp;
+
+use std::{path::Path, sync::Arc};
 
 use futures::future::BoxFuture;
 use hyper::HeaderMap;
-use lettre::{
-    AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor,
-    message::{Mailbox, header::ContentType},
-    transport::smtp::authentication::Credentials,
-};
 use reqwest::{Method, header::CONTENT_TYPE};
 use serde_json::json;
 use stakehold_actors::domain::{money::payments::Provider, oversight::person::Details};
 
 use super::payments::connection::Connection;
 use crate::{
-    config::{
-        Config,
-        site::{Mail, Protection},
-    },
+    config::Config,
     frontend::service::{
         identity::{Check, Verifier},
-        mail::{DevOutbox, Letter, Postman, Undelivered},
+        mail::{DevOutbox, Postman},
         site::{Logo, Site},
     },
-    sys::{files, text},
+    sys::files,
 };
 
 const LOGO_BYTES_MAX: usize = 256 << 10;
-const MAIL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads the files, and calls no server. Without `mail.url`, `stakehold dev` keeps its mail in memory.
 pub(super) fn load(config: &Config, is_dev: bool) -> Result<Site, String> {
     let public = &config.public;
-    let postman: Option<Arc<dyn Postman>> = match Smtp::open(&public.mail, &public.site.name)? {
+    let postman: Option<Arc<dyn Postman>> = match smtp::Smtp::open(&public.mail, &public.site)? {
         Some(smtp) => Some(Arc::new(smtp)),
         None if is_dev => Some(Arc::new(DevOutbox)),
         None if public.registration.is_open() => return Err("Registration needs `mail.url`.".into()),
@@ -62,60 +55,6 @@ fn logo(path: &Path) -> Result<Option<Logo>, String> {
     let media = media.filter(|_| bytes.len() <= LOGO_BYTES_MAX);
     let media = media.ok_or("`site.logo_file` must be an SVG or PNG file of at most 256 KiB.")?;
     Ok(Some(Logo { media, bytes: bytes.into() }))
-}
-
-struct Smtp {
-    transport: AsyncSmtpTransport<Tokio1Executor>,
-    from: Mailbox,
-}
-
-impl Smtp {
-    fn open(mail: &Mail, name: &str) -> Result<Option<Self>, String> {
-        type Transport = AsyncSmtpTransport<Tokio1Executor>;
-        let Some((host, port, protection)) = mail.server() else { return Ok(None) };
-        let mut from: Mailbox = mail.from.trim().parse().map_err(|_| "`mail.from` is not an e-mail address.")?;
-        from.name.get_or_insert(name.into());
-        let builder = match protection {
-            Protection::Tls => Transport::relay(&host),
-            Protection::StartTls => Transport::starttls_relay(&host),
-            Protection::None => Ok(Transport::builder_dangerous(&host)),
-        };
-        let mut builder = builder.map_err(|error| format!("`mail.url` cannot be used: {error}."))?.port(port);
-        if !mail.user.is_empty() {
-            let password = text::decode(&read("mail.password_file", &mail.password_file)?).trim().to_owned();
-            builder = builder.credentials(Credentials::new(mail.user.clone(), password));
-        }
-        Ok(Some(Self { transport: builder.build(), from }))
-    }
-}
-
-impl Postman for Smtp {
-    /// A server's answer can quote the recipient, so only its code is passed on.
-    fn deliver<'a>(&'a self, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>> {
-        Box::pin(async move {
-            let unfit = || Undelivered { why: "the address is unusable".into(), is_final: true };
-            let message = Message::builder()
-                .from(self.from.clone())
-                .to(Mailbox::new(None, letter.to.parse().map_err(|_| unfit())?))
-                .message_id(Some(format!("<{:032x}@{}>", rand::random::<u128>(), self.from.email.domain())))
-                .subject(&letter.subject)
-                .header(ContentType::TEXT_PLAIN)
-                .body(letter.text.clone())
-                .map_err(|_| unfit())?;
-            match tokio::time::timeout(MAIL_TIMEOUT, self.transport.send(message)).await {
-                Ok(Ok(_)) => Ok(()),
-                Ok(Err(error)) => Err(Undelivered {
-                    why: match error.status() {
-                        Some(code) => format!("the server answers {code}"),
-                        None if error.is_response() => "the server's answer is unreadable".into(),
-                        None => error.to_string(),
-                    },
-                    is_final: error.is_permanent(),
-                }),
-                Err(_) => Err(Undelivered { why: "the server does not answer in time".into(), is_final: false }),
-            }
-        })
-    }
 }
 
 impl Verifier for Connection {

@@ -62,6 +62,15 @@ pub struct DevArgs {
     /// QUIC (UDP) port of the first node; the others use the next ports. 0 picks free ports.
     #[arg(long, default_value_t = 9081)]
     pub quic_port: u16,
+    /// Port of the first node's Betfair-compatible API. Defaults to 8441, or else to free ports, as with 0.
+    #[arg(long, value_name = "PORT")]
+    pub exchange_api_port: Option<u16>,
+    /// Port of the first node's Betfair-compatible stream. Defaults to 9441, or else to free ports, as with 0.
+    #[arg(long, value_name = "PORT")]
+    pub exchange_stream_port: Option<u16>,
+    /// Port of the fake payment provider. Defaults to the one that it had before, or else to a free one.
+    #[arg(long, value_name = "PORT")]
+    pub provider_port: Option<u16>,
     /// Cells of a new cluster: a power of two. The small default suits one machine.
     #[arg(long)]
     pub cells: Option<u16>,
@@ -98,7 +107,7 @@ pub(crate) fn run(args: &DevArgs, groups: Option<u16>) -> Result<(), String> {
         let secrets = nodes::found_once(args, groups)?;
         let no_provider = |error| format!("The fake payment provider cannot use {}: {error}.", args.data.display());
         let directory = std::path::absolute(&args.data).map_err(no_provider)?;
-        let provider = FakeProvider::start(&directory).await.map_err(no_provider)?;
+        let provider = FakeProvider::start_on(&directory, args.provider_port).await.map_err(no_provider)?;
         let cluster = nodes::Running::start(args, &ports, &provider, &leave).await?;
         let target = cluster.target(&secrets, args)?;
         let urls = target.nodes.iter().map(|node| node.http.clone()).collect();

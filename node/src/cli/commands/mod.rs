@@ -6,6 +6,7 @@ pub mod bench;
 pub(crate) mod completions;
 pub mod ctl;
 pub(crate) mod dev;
+pub(crate) mod fake_provider;
 pub(crate) mod forecast;
 pub(crate) mod found;
 pub(crate) mod health;

@@ -35,7 +35,7 @@ fn the_commands_of_getting_started_work() {
 fn the_commands_of_a_traders_day_work() {
     let page = fs::read_to_string(root().join("docs/traders-day.md")).unwrap();
     let output = follow(&page);
-    assert!(page.contains("1045.00") && output.contains("1045.00") && output.contains("feed silent"), "{output}");
+    assert!(page.contains("1044.10") && output.contains("1044.10") && output.contains("feed silent"), "{output}");
     assert!(output.contains("keeps its newer one"), "{output}");
 }
 

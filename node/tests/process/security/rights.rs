@@ -36,8 +36,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator owner trade", "place_ticket"),
     ("operator owner read payments support risk auditor", "tickets ticket ticket_receipt activity"),
     ("operator trader odds", "set_odds set_match_odds"),
-    ("operator trader", "set_offer end_offer abandon set_teams confirm_result"),
-    ("operator trader risk auditor", "pending_results"),
+    ("operator trader", "set_offer end_offer abandon set_teams keep_match set_commission confirm_result"),
+    ("operator trader risk auditor", "pending_results waiting_matches"),
     ("operator trader odds risk auditor", "offer withheld sportsbook"),
     ("operator risk", "set_sportsbook"),
     (
@@ -154,6 +154,7 @@ fn body(route: &str) -> Value {
             odds["market"] = 99.into();
             json!({"markets": [odds]})
         }
+        "set_commission" => json!({"commission_bp": 200}),
         "set_teams" => json!({"home": "A", "away": "B"}),
         "approve_all" => json!({"approvals": [99]}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),

@@ -24,6 +24,9 @@ pub struct Match {
     board: Scoreboard,
     /// Each with the version of the settlement that a score made.
     markets: Vec<(MarketId, Rule, u32)>,
+    /// The start for which its bets were made, once it has been given another.
+    agreed: Option<Option<u64>>,
+    has_moved_far: bool,
 }
 
 impl Match {
@@ -92,7 +95,13 @@ impl Cell {
         is_firm: bool,
     ) -> Result<Verdict, Refusal> {
         let event = call.event;
-        let is_new = matches!(call.action, MatchAction::Abandon { .. } | MatchAction::Rename { .. });
+        let is_new = matches!(
+            call.action,
+            MatchAction::Abandon { .. }
+                | MatchAction::Rename { .. }
+                | MatchAction::Keep { .. }
+                | MatchAction::SetCommission { .. }
+        );
         if self.format < if is_new { MONEY_SAFEGUARDS } else { SAFEGUARDS } {
             return Err(Refusal::WrongState);
         }
@@ -135,6 +144,13 @@ impl Cell {
             (MatchAction::Rename { home, away, reference }, Some(markets)) => {
                 return self.once_by(command, None, reference, |cell| cell.rename(event, &markets, home, away));
             }
+            (MatchAction::Keep { reference }, Some(_)) => {
+                return self.once_by(command, None, reference, |cell| Ok(cell.keep(event)));
+            }
+            (MatchAction::SetCommission { commission_bp, markets: named, reference }, Some(markets)) => {
+                return self
+                    .once_by(command, None, reference, |cell| cell.set_commission(markets, named, *commission_bp));
+            }
             (MatchAction::Score { reference, .. } | MatchAction::Abandon { reference }, Some(markets)) => {
                 if !self.calls.contains_key(&(None, reference.clone())) {
                     let report = if let MatchAction::Score { report, .. } = call.action { Some(report) } else { None };
@@ -153,6 +169,7 @@ impl Cell {
         }
         match market.and_then(|market| Some((market, self.matches.get(&market.definition.event)?))) {
             Some((market, known)) if known.is_decided(market) => Err(Refusal::MarketDecided),
+            Some((market, _)) if self.awaits_keeping(market.definition.event) => Err(Refusal::MatchMoved),
             Some((_, Match { start: None, .. })) => Err(Refusal::NoStartTime),
             Some((market, known))
                 if !market.in_play && (known.start <= Some(self.stamp) || known.board.live.is_some()) =>
@@ -235,6 +252,7 @@ impl Cell {
     }
 
     fn schedule(&mut self, event: EventId, markets: &[MarketId], start: Option<u64>) -> Verdict {
+        self.follow_move(event, markets, start);
         if start <= Some(self.stamp) {
             markets.iter().for_each(|id| _ = self.halt(*id));
         }
@@ -246,6 +264,61 @@ impl Cell {
         }
         self.event_records.entry(event).and_modify(|record: &mut Event| record.open_date = start);
         Verdict::Done
+    }
+
+    fn follow_move(&mut self, event: EventId, markets: &[MarketId], start: Option<u64>) {
+        let undecided = Vec::from_iter(markets.iter().copied().filter(|id| !self.has_result(*id)));
+        let has_bets = undecided.iter().any(|id| {
+            let market = &self.markets[id];
+            market.has_matched
+                || market.stakes.iter().any(|stake| stake.margin > 0)
+                || !self.subscribers(*id).is_empty()
+        });
+        let Some(known) = self.matches.get_mut(&event).filter(|_| self.format >= MONEY_SAFEGUARDS) else { return };
+        known.agreed = known.agreed.or(has_bets.then_some(known.start));
+        known.has_moved_far |= match (known.agreed, start) {
+            (Some(Some(agreed)), Some(start)) => agreed.abs_diff(start) > 72 * 3_600_000,
+            (Some(None), Some(_)) => true,
+            _ => false,
+        };
+        for id in if known.has_moved_far { undecided } else { Vec::new() } {
+            let cancel = |market: &mut Market| Ok(market.cancel_all_but(&[Persistence::MarketOnClose]));
+            let _ = self.halt(id).and_then(|_| self.live(id, cancel));
+            self.end_prices(id);
+        }
+    }
+
+    fn awaits_keeping(&self, event: EventId) -> bool {
+        self.matches.get(&event).is_some_and(|known| known.has_moved_far)
+            && self.events.get(&event).into_iter().flatten().any(|id| !self.has_result(*id))
+    }
+
+    fn keep(&mut self, event: EventId) -> Verdict {
+        if self.awaits_keeping(event) {
+            self.matches.entry(event).and_modify(|known| (known.agreed, known.has_moved_far) = (None, false));
+        }
+        Verdict::Done
+    }
+
+    fn set_commission(
+        &mut self,
+        mut markets: Vec<MarketId>,
+        named: &[MarketId],
+        rate: u32,
+    ) -> Result<Verdict, Refusal> {
+        if !named.iter().all(|id| markets.contains(id)) {
+            return Err(Refusal::UnknownMarket);
+        }
+        markets.retain(|id| {
+            let Market { orders, in_play, status, .. } = &self.markets[id];
+            (named.is_empty() || named.contains(id)) && orders.is_empty() && !in_play && *status != MarketStatus::Closed
+        });
+        for &id in &markets {
+            if std::mem::replace(&mut self.market(id)?.definition.commission_bp, rate) != rate {
+                self.redefine(id);
+            }
+        }
+        if markets.is_empty() { Err(Refusal::HasOrders) } else { Ok(Verdict::Done) }
     }
 
     fn has_result(&self, id: MarketId) -> bool {
@@ -321,6 +394,9 @@ impl Cell {
     /// Without a report, the match is abandoned.
     fn score(&mut self, event: EventId, markets: &[MarketId], report: Option<Scoreboard>) -> Result<(), Refusal> {
         let known = self.matches.get(&event).cloned().ok_or(Refusal::NotAMatch)?;
+        if self.awaits_keeping(event) && report.is_none_or(|report| report.half_time.or(report.full_time).is_some()) {
+            return Err(Refusal::MatchMoved);
+        }
         if report.is_none() && known.board.full_time.is_some() {
             return Err(Refusal::ScoreConflict);
         }
@@ -366,7 +442,11 @@ impl Cell {
         self.matches.entry(event).and_modify(|known| known.board = board);
         for &id in markets {
             if board.live.unwrap_or_default() != before || halved == Some(id) {
-                let _ = self.halt(id).and_then(|_| self.live(id, |market| Ok(market.cancel_lapsing())));
+                let _ = self.halt(id).and_then(|_| {
+                    self.live(id, |market| {
+                        Ok(market.cancel_all_but(&[Persistence::Persist, Persistence::MarketOnClose]))
+                    })
+                });
                 if self.format >= MONEY_SAFEGUARDS {
                     self.end_prices(id);
                 }
@@ -380,9 +460,9 @@ impl Cell {
 }
 
 impl Market {
-    fn cancel_lapsing(&mut self) -> Moves {
+    fn cancel_all_but(&mut self, kept: &[Persistence]) -> Moves {
         for at in self.all_open() {
-            if self.orders[at].persistence == Persistence::Lapse {
+            if !kept.contains(&self.orders[at].persistence) {
                 self.cancel(at, i64::MAX);
             }
         }

@@ -179,6 +179,11 @@ impl Deed {
             MatchAction::Void { .. } => ("void_event", String::new()),
             MatchAction::Abandon { .. } => ("abandon", String::new()),
             MatchAction::Rename { home, away, .. } => ("set_teams", format!(": {home} v {away}")),
+            MatchAction::Keep { .. } => ("keep_match", String::new()),
+            MatchAction::SetCommission { commission_bp, markets, .. } => {
+                let named = String::from_iter(markets.iter().map(|id| format!(", market {id}")));
+                ("set_commission", format!(": {}.{:02} %{named}", commission_bp / 100, commission_bp % 100))
+            }
         };
         Self { reference: call.reference().cloned(), ..Self::new(action) }.with(format!("event {}{detail}", call.event))
     }

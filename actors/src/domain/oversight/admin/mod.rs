@@ -22,6 +22,7 @@ mod state;
 
 use std::collections::BTreeSet;
 
+use crate::domain::matches::{RuleKind, WaitingMatch};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
@@ -302,6 +303,9 @@ pub enum AdminQuery {
     Aftermath(Box<Correction>, BTreeSet<AccountId>),
     /// The cell's tickets that have such legs.
     VoidedTickets(SpanLegs),
+    /// At this time.
+    WaitingMatches(Stamp),
+    NewRule(MarketId),
 }
 
 /// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
@@ -345,6 +349,9 @@ pub enum AdminOutcome {
     Aftermath(Aftermath),
     /// The first of them, and the number of the others.
     VoidedTickets(Vec<VoidedTicket>, u64),
+    WaitingMatches(Vec<WaitingMatch>),
+    /// The kind of a ruled market that has [selection ids](crate::domain::format::SELECTION_IDS) of its own.
+    NewRule(Result<Option<RuleKind>, Refusal>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

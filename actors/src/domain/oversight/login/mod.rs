@@ -193,6 +193,8 @@ pub enum LoginQuery {
     Factors(Holder),
     Person(AccountId),
     Namesakes(NameKey),
+    /// The user whose password a reset code or a recovery link would set at this time.
+    CodeUser(Holder, Digest, Stamp),
 }
 
 impl LoginRequest {
@@ -204,9 +206,12 @@ impl LoginRequest {
             },
             Self::Read(LoginQuery::Owner(name) | LoginQuery::Namesakes(name)) => name.cell(cells),
             Self::Read(LoginQuery::Person(account)) => Holder::Account(*account).cell(cells),
-            Self::Read(LoginQuery::View(holder) | LoginQuery::Enrolment(holder) | LoginQuery::Factors(holder)) => {
-                holder.cell(cells)
-            }
+            Self::Read(
+                LoginQuery::View(holder)
+                | LoginQuery::Enrolment(holder)
+                | LoginQuery::Factors(holder)
+                | LoginQuery::CodeUser(holder, ..),
+            ) => holder.cell(cells),
         }
     }
 }
@@ -241,6 +246,7 @@ pub enum LoginOutcome {
     Factors(Vec<Factor>),
     Person(Box<Person>),
     Namesakes(Vec<AccountId>),
+    User(UserName),
 }
 
 /// A login, without its secrets.

@@ -100,6 +100,12 @@ impl Logins {
         Some(self.holders.get(&holder)?.password.as_ref()?.hash.output)
     }
 
+    /// The user for whom this reset code is valid.
+    pub(in crate::domain) fn reset_user(&self, now: Stamp, holder: Holder, code: Digest) -> Option<UserName> {
+        let reset = self.holders.get(&holder)?.reset.as_ref();
+        reset.filter(|reset| reset.code == code && now < reset.expires).map(|reset| reset.user.clone())
+    }
+
     /// With a second factor the lock-out stays, or the owner of a mailbox could guess codes without end.
     pub(in crate::domain) fn replace_password(&mut self, holder: Holder, hash: PasswordHash) {
         let Login { password, factors, .. } = self.login(holder);

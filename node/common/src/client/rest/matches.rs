@@ -28,6 +28,14 @@ pub(super) fn outgoing(MatchCall { event, action }: MatchCall, confirmed: bool) 
         MatchAction::Rename { home, away, reference } => {
             post(path("/teams"), &matches::SetTeams { home, away, reference: Some(reference) }, view)
         }
+        MatchAction::Keep { reference } => {
+            post(path("/keep"), &markets::OnlyReference { reference: Some(reference) }, view)
+        }
+        MatchAction::SetCommission { commission_bp, markets, reference } => post(
+            path("/commission"),
+            &matches::SetCommission { commission_bp, markets, reference: Some(reference) },
+            view,
+        ),
         MatchAction::Void { reference } => {
             post(path("/void"), &markets::OnlyReference { reference: Some(reference) }, view)
         }

@@ -3,7 +3,10 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     listing::events::Event,
-    matches::{Fixture, MatchMarket as ApiMarket, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
+    matches::{
+        Fixture, MatchMarket as ApiMarket, MatchView, Rule, RuleKind, RuledMarket, Scoreboard, Wait,
+        WaitingMatch as ApiWaiting,
+    },
     types::{EventId, MarketId, MarketStatus, Minor, Reference, Refusal},
 };
 use utoipa::ToSchema;
@@ -155,6 +158,61 @@ pub struct SetTeams {
     pub away: String,
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetCommission {
+    #[schema(maximum = 10_000, example = 200)]
+    pub commission_bp: u32,
+    /// Defaults to all of the event. Those that have an order or are in play keep their commission.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<u64>, max_items = 1_000)]
+    pub markets: Vec<MarketId>,
+    #[schema(value_type = Option<named::Reference>)]
+    pub reference: Option<Reference>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct WaitingMatches {
+    /// Earliest first.
+    pub matches: Vec<WaitingMatch>,
+    /// False if a cell did not answer.
+    pub complete: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct WaitingMatch {
+    pub event: u64,
+    pub name: String,
+    pub competition: Option<String>,
+    /// `null` if the match is postponed or has no time yet.
+    pub start: Option<u64>,
+    pub cause: WaitCause,
+    /// Of a moved match: the start for which its bets were made, if that is known, and their sum.
+    pub moved_from: Option<u64>,
+    pub at_stake: Option<i64>,
+}
+
+/// A moved match is to be voided or kept. The others are due within a week, and have no open market.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum WaitCause {
+    Moved,
+    Unopened,
+    Suspended,
+}
+
+impl From<ApiWaiting> for WaitingMatch {
+    fn from(ApiWaiting { event, start, wait }: ApiWaiting) -> Self {
+        let (cause, moved_from, at_stake) = match wait {
+            Wait::Moved { from, at_stake } => (WaitCause::Moved, from, Some(at_stake.0)),
+            Wait::Unopened => (WaitCause::Unopened, None, None),
+            Wait::Suspended => (WaitCause::Suspended, None, None),
+        };
+        let competition = event.competition.map(|competition| competition.name);
+        Self { event: event.event.0, name: event.name, competition, start, cause, moved_from, at_stake }
+    }
 }
 
 fn board_in(scores: [Option<Goals>; 3]) -> Scoreboard {

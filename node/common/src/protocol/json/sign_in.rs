@@ -61,8 +61,9 @@ pub struct LoginStep {
 #[serde(deny_unknown_fields)]
 pub struct RedeemCode {
     pub code: String,
+    /// Without it, the call only checks the code and names its user.
     #[schema(min_length = 8, max_length = 128)]
-    pub password: String,
+    pub password: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -30,6 +30,7 @@ use super::{
     answers::{Concern, Unanswered},
     fault::{Code, Fault},
     state::{SCANS_MAX, State},
+    wire::Selections,
 };
 use crate::frontend::service::{CallError, RequestContext, limits::Share, unread::Room};
 
@@ -132,6 +133,11 @@ impl<'a> Call<'a> {
     pub fn begin_scan(&self) -> Result<Share, Fault> {
         let full = || Fault::new(Code::TooManyRequests, format!("An account may run {SCANS_MAX} searches at once."));
         self.state.scans.enter(self.account, 1).ok_or_else(full)
+    }
+
+    /// For a market that is known to exist.
+    pub async fn selections(&self, market: MarketId) -> Result<Selections, Fault> {
+        Ok(Selections::of(&self.state.api, market).await.map_err(CallError::Api)?)
     }
 
     /// `None` if the market or order does not exist. Waits for the rate limit instead of failing, because a retry of

@@ -67,6 +67,7 @@ pub(super) async fn serve(
             input.json::<Empty>().and(input.market()).map(|market| AdminCommand::DismissNews { market })?
         }
         AdminRoute::PendingResults => return Ok(Reply::json(200, &context.pending_results().await?)),
+        AdminRoute::WaitingMatches => return Ok(Reply::json(200, &context.waiting_matches().await?)),
         AdminRoute::ConfirmResult => {
             input.json::<Empty>().and(input.market()).map(|market| AdminCommand::ConfirmResult { market })?
         }

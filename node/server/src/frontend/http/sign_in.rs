@@ -45,7 +45,7 @@ pub(super) async fn serve(
         }
         SignInRoute::RedeemCode => {
             let RedeemCode { code, password } = input.json()?;
-            let user = api.redeem_code(&code, &password, address).await.map_err(CallError::from)?;
+            let user = api.redeem_code(&code, password.as_deref(), address).await.map_err(CallError::from)?;
             return Ok(Reply::json(200, &Redeemed { user: user.as_str().into() }));
         }
         SignInRoute::LogOut => {

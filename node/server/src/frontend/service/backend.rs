@@ -118,6 +118,11 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// For each local replica, the matches that wait to be voided or kept.
+    fn moved_matches(&self) -> Vec<(CellId, u64)> {
+        Vec::new()
+    }
+
     /// The identities that wait for a decision in each local cell.
     fn identities_pending(&self) -> Vec<(CellId, u64)> {
         Vec::new()

@@ -43,7 +43,8 @@ pub(crate) struct Undelivered {
 }
 
 pub(crate) trait Postman: Send + Sync + 'static {
-    fn deliver<'a>(&'a self, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>>;
+    /// Each attempt has the same `id`, by which a mailbox drops a second copy.
+    fn deliver<'a>(&'a self, id: u128, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>>;
 }
 
 /// Keeps the latest mail of all nodes in this process.
@@ -58,7 +59,7 @@ impl DevOutbox {
 }
 
 impl Postman for DevOutbox {
-    fn deliver<'a>(&'a self, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>> {
+    fn deliver<'a>(&'a self, _: u128, letter: &'a Letter) -> BoxFuture<'a, Result<(), Undelivered>> {
         let mut letters = Self::letters();
         letters.push_front(letter.clone());
         letters.truncate(DEV_LETTERS_MAX);
@@ -87,11 +88,11 @@ impl Mailer {
         Self { postman, connections: Semaphore::new(CONNECTIONS_MAX), limits }
     }
 
-    async fn deliver(&self, letter: &Letter) -> Result<(), Undelivered> {
+    async fn deliver(&self, id: u128, letter: &Letter) -> Result<(), Undelivered> {
         let mut pauses = PAUSES_S.into_iter();
         loop {
             let connection = self.connections.acquire().await;
-            let Err(failure) = self.postman.deliver(letter).await else { return Ok(()) };
+            let Err(failure) = self.postman.deliver(id, letter).await else { return Ok(()) };
             drop(connection);
             let Some(pause) = pauses.next().filter(|_| !failure.is_final) else { return Err(failure) };
             tracing::info!(why = failure.why, "a mail is sent again later");
@@ -122,7 +123,7 @@ impl Api {
             let (Some((to, subject, text)), Some(mailer)) = (written.await, &api.site().mailer) else { return };
             let counts = api.metrics.site();
             counts.mails_waiting.fetch_add(1, Relaxed);
-            match mailer.deliver(&api.letter((to, subject, text))).await {
+            match mailer.deliver(rand::random(), &api.letter((to, subject, text))).await {
                 Ok(()) => counts.mails_sent.fetch_add(1, Relaxed),
                 Err(failure) => {
                     tracing::warn!(why = failure.why, "a mail could not be sent");
@@ -197,7 +198,10 @@ impl Api {
     /// After an error the notice still waits.
     async fn send_notice(&self, mailer: &Mailer, account: AccountId, at: u64, notice: Notice) -> Result<(), ApiError> {
         if let Some(words) = self.word(account, notice).await? {
-            match mailer.deliver(&self.letter(words)).await {
+            // Another leader may repeat it.
+            let letter = self.letter(words);
+            let id = xxhash_rust::xxh3::xxh3_128(format!("{at} {}", letter.text).as_bytes());
+            match mailer.deliver(id, &letter).await {
                 Ok(()) => self.metrics.site().mails_sent.fetch_add(1, Relaxed),
                 Err(failure) if failure.is_final => {
                     tracing::warn!(why = failure.why, "a mail could not be sent");

@@ -398,6 +398,7 @@ impl Counts {
             ("correction_debts", "Debts from corrections that hold other accounts' gains", debts),
             ("results_pending", "Results that rest before they pay", pending),
             ("results_unconfirmed", "Results that pay only once they are confirmed, after a restore", unconfirmed),
+            ("matches_moved", "Matches that wait to be voided or kept", self.backend.moved_matches()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
             ("offers_withheld", "Open markets whose offer is not quoted in full", self.backend.withheld_offers()),
             ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),

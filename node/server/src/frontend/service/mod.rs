@@ -50,6 +50,7 @@ pub(crate) mod ledger_log;
 pub(crate) mod limits;
 pub mod login;
 pub(crate) mod mail;
+mod matches;
 pub(crate) mod membership;
 pub mod metrics;
 pub(crate) mod payments;

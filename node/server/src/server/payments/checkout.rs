@@ -42,6 +42,8 @@ pub(super) fn fields(id: &str, amount: i64, currency: &str, return_url: &str) ->
         ("cancel_url".into(), return_url),
         // Otherwise the customer might pay another amount in another currency.
         ("adaptive_pricing[enabled]".into(), "false"),
+        // Many accounts have it on. Stripe would then be the seller, and add tax.
+        ("managed_payments[enabled]".into(), "false"),
         ("line_items[0][quantity]".into(), "1"),
         (format!("{price}[currency]"), currency),
         (format!("{price}[unit_amount]"), &amount.to_string()),

@@ -46,8 +46,11 @@ pub(in crate::server) struct Connection {
 /// A response that is no success.
 pub(in crate::server) struct Failure {
     pub status: StatusCode,
-    /// The body's `error.code`. Its message may quote secrets.
+    /// The body's `error.code` and `error.type`. Its message may quote secrets.
     pub code: Option<String>,
+    pub kind: Option<String>,
+    /// The header `Request-Id`, by which the provider's support finds the request.
+    pub request: Option<String>,
     /// The provider has stored this response, and gives it to every request with the same idempotency key.
     pub is_replayed: bool,
 }
@@ -130,16 +133,19 @@ impl Connection {
         }
         if !response.status().is_success() {
             let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-            let code = body["error"]["code"].as_str().filter(|code| is_plain_id(code)).map(String::from);
+            let request = response.headers().get("request-id").and_then(|value| value.to_str().ok());
+            let words = [body["error"]["code"].as_str(), body["error"]["type"].as_str(), request];
+            let [code, kind, request] = words.map(|word| word.filter(|word| is_plain_id(word)).map(String::from));
             let is_replayed = response.headers().get("idempotent-replayed").is_some_and(|value| value == "true");
-            return Ok(Err(Failure { status: response.status(), code, is_replayed }));
+            return Ok(Err(Failure { status: response.status(), code, kind, request, is_replayed }));
         }
         serde_json::from_slice(&body).map(Ok).map_err(|_| self.error("sends a response that does not fit its API"))
     }
 
-    pub fn unexpected(&self, Failure { status, code, .. }: Failure) -> Error {
-        let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
-        self.error(format!("answers with status {}{code}", status.as_u16()))
+    pub fn unexpected(&self, Failure { status, code, kind, request, .. }: Failure) -> Error {
+        let words = Vec::from_iter([kind, code, request].into_iter().flatten()).join(", ");
+        let detail = if words.is_empty() { words } else { format!(" ({words})") };
+        self.error(format!("answers with status {}{detail}", status.as_u16()))
     }
 
     /// As [`send`](Self::send), where only success is expected.

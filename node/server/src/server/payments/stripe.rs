@@ -24,12 +24,12 @@ use stakehold_raft::seam::Clock as _;
 use super::{
     Adapter,
     checkout::{self, CHECKOUT_KEY, SESSIONS, is_session},
-    connection::{Connection, NOT_FOUND, REJECTED},
+    connection::{Connection, Failure, NOT_FOUND, REJECTED},
 };
 use crate::sys::world::SystemClock;
 
 /// Without it, the shape of a response depends on a setting of the Stripe account.
-pub(super) const API_VERSION: &str = "2024-06-20";
+pub(super) const API_VERSION: &str = "2026-12-16.endive";
 /// The key of a PaymentIntent's metadata that holds the exchange's id.
 pub(super) const METADATA_KEY: &str = "stakehold_payment";
 /// The list has the new PaymentIntents, and then those that these resources name. A cursor within a resource begins with
@@ -202,7 +202,8 @@ impl Stripe {
             flow: Flow::Deposit,
             amount: scale.incoming(intent.amount_received.filter(|_| is_captured).unwrap_or(intent.amount)),
             currency,
-            checkout: intent.client_secret,
+            // A debit can take days, in which the customer must not be asked to pay again.
+            checkout: intent.client_secret.filter(|_| intent.status != "processing"),
             facts,
         };
         observation.validate().map_err(|why| self.0.error(format!("sends a record in which {why}")))?;
@@ -309,8 +310,8 @@ impl Client for Stripe {
                 Ok(made) => self.seen(serde_json::from_value(made).map_err(unfit)?).await.map(Some),
                 // A stored error would be repeated for a day. If it left a PaymentIntent, no customer can pay that.
                 Err(failure) if REJECTED.contains(&failure.status) || failure.is_replayed => {
-                    let (status, code) = (failure.status.as_u16(), failure.code);
-                    tracing::warn!(payment = %payment.id, status, code, "Stripe has refused a deposit");
+                    let (status, Failure { code, kind, request, .. }) = (failure.status.as_u16(), failure);
+                    tracing::warn!(payment = %payment.id, status, code, r#type = kind, request_id = request, "Stripe has refused a deposit");
                     Ok(None)
                 }
                 Err(failure) => Err(self.0.unexpected(failure)),

@@ -1,12 +1,14 @@
 //! `ctl matches`.
 
+mod waiting;
+
 use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
         matches::{MatchAction, MatchCall, MatchMarket, Scoreboard},
         trading::lines::Score,
-        types::{EventId, Reference, Refusal},
+        types::{EventId, MarketId, Reference, Refusal},
     },
 };
 
@@ -50,6 +52,26 @@ pub enum MatchesCommand {
     },
     /// Void all markets that have no result.
     Void(Referenced),
+    /// Let the bets stand on a match that has moved by more than three days. It stays suspended until `open`.
+    Keep(Referenced),
+    /// Change the commission in the markets that have no order.
+    Commission {
+        #[command(flatten)]
+        call: Referenced,
+        /// In per cent, such as 2.5.
+        #[arg(value_name = "PERCENT", value_parser = parse::basis_points)]
+        rate: u32,
+        /// Only in this market; may be repeated.
+        #[arg(long = "market", value_name = "MARKET", value_parser = parse::id)]
+        markets: Vec<u64>,
+    },
+    /// List the matches that have moved, and those of the coming week that are not open.
+    Waiting,
+    /// Open a competition's matches of the coming week that have never opened. Check their kick-offs with `waiting` first.
+    OpenWeek {
+        /// Its name, as `waiting` shows it.
+        competition: String,
+    },
     /// End a match early: settle what its present score has decided, and void the rest.
     Abandon {
         #[command(flatten)]
@@ -132,6 +154,15 @@ pub async fn run(session: &Session<'_>, command: MatchesCommand) -> Result<Outpu
         MatchesCommand::Teams { call: Referenced { event, reference }, home, away } => {
             call(event, MatchAction::Rename { home, away, reference: session.reference(reference) })
         }
+        MatchesCommand::Keep(Referenced { event, reference }) => {
+            call(event, MatchAction::Keep { reference: session.reference(reference) })
+        }
+        MatchesCommand::Commission { call: Referenced { event, reference }, rate, markets } => {
+            let (markets, reference) = (markets.into_iter().map(MarketId).collect(), session.reference(reference));
+            call(event, MatchAction::SetCommission { commission_bp: rate, markets, reference })
+        }
+        MatchesCommand::Waiting => return waiting::list(session).await,
+        MatchesCommand::OpenWeek { competition } => return waiting::open_week(session, &competition).await,
         MatchesCommand::Void(Referenced { event, reference }) => {
             call(event, MatchAction::Void { reference: session.reference(reference) })
         }
@@ -155,6 +186,7 @@ pub async fn run(session: &Session<'_>, command: MatchesCommand) -> Result<Outpu
 fn note(market: &MatchMarket) -> String {
     match market.shut {
         Some(Refusal::ResultPending) => "its result rests; see `results list`".into(),
+        Some(Refusal::MatchMoved) => "the match has moved; `void` or `keep` it".into(),
         Some(refusal) => format!("shut: {}", show::word(refusal).to_lowercase().replace('_', " ")),
         None if market.disagrees => "its result is not the score's".into(),
         None if market.rule.is_none() => "no rule".into(),

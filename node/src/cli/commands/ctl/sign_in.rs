@@ -49,7 +49,7 @@ pub async fn log_in(session: &Session<'_>, args: LoginArgs) -> Result<Output, Cl
     };
     let user = match args.reset_code {
         Some(code) => {
-            let body = RedeemCode { code, password: password.clone() };
+            let body = RedeemCode { code, password: Some(password.clone()) };
             let Redeemed { user } = client.json(Method::POST, "/v1/login/reset", Some(body)).await?;
             session.note(&format!("Set the password of {user}."));
             user

@@ -41,13 +41,14 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// The usual ports go with the usual HTTP ports. Otherwise, or if they are taken, free ones are picked.
+    /// Without a flag, the usual ports go with the usual HTTP ports. Otherwise, or if they are taken, free ones are picked.
     pub fn choose(args: &DevArgs, others: &nodes::Ports) -> Result<Self, String> {
         let mut reserved = Vec::new();
         let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-        let mut first_port = |usual: u16| -> Result<u16, String> {
-            if args.http_port == 8081 && (usual..usual + NODES).all(is_free) {
-                return Ok(usual);
+        let mut first_port = |given: Option<u16>, usual: u16| -> Result<u16, String> {
+            let is_usual = args.http_port == 8081 && (usual..usual + NODES).all(is_free);
+            if let Some(first @ 1..) = given.or(is_usual.then_some(usual)) {
+                return Ok(first);
             }
             let mut clashing = Vec::new();
             loop {
@@ -60,7 +61,8 @@ impl Ports {
                 clashing.push(block);
             }
         };
-        let (port, stream_port) = (first_port(8441)?, first_port(9441)?);
+        let (port, stream_port) =
+            (first_port(args.exchange_api_port, 8441)?, first_port(args.exchange_stream_port, 9441)?);
         let node = |n| ExchangeNode { id: n + 1, port: port + n, stream_port: stream_port + n };
         Ok(Self { nodes: (0..NODES).map(node).collect(), _reserved: reserved })
     }

@@ -123,6 +123,15 @@ pub type Ports = BTreeMap<u16, (u16, u16)>;
 /// Names the unavailable port and the flag that changes it.
 pub fn choose_ports(args: &DevArgs) -> Result<Ports, String> {
     let (mut ports, mut held) = (Ports::new(), Vec::new());
+    let given = [
+        ("--exchange-api-port", args.exchange_api_port, NODES),
+        ("--exchange-stream-port", args.exchange_stream_port, NODES),
+        ("--provider-port", args.provider_port, 1),
+    ];
+    let given = given.into_iter().flat_map(|(flag, first, count)| {
+        (1..=count).filter_map(move |n| Some(bind(flag, first?, n, TcpListener::bind::<SocketAddr>)))
+    });
+    let _held = given.collect::<Result<Vec<_>, _>>().map_err(|sentence| prefer_lock_error(args, sentence))?;
     for n in 1..=NODES {
         let tcp = bind("--http-port", args.http_port, n, TcpListener::bind::<SocketAddr>)
             .map_err(|sentence| prefer_lock_error(args, sentence))?;
@@ -313,6 +322,15 @@ mod tests {
 
     fn chosen(flags: &str) -> Result<Ports, String> {
         choose_ports(&Line::parse_from(["dev", "--data", "/nowhere"].into_iter().chain(flags.split_whitespace())).dev)
+    }
+
+    #[test]
+    fn a_taken_port_names_its_flag() {
+        let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+        for flag in ["--exchange-api-port", "--exchange-stream-port", "--provider-port"] {
+            let flags = format!("--http-port 0 --quic-port 0 {flag} {}", taken.local_addr().unwrap().port());
+            assert!(chosen(&flags).unwrap_err().ends_with(&format!("choose others with {flag}.")));
+        }
     }
 
     #[test]

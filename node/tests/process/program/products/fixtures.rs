@@ -1,6 +1,8 @@
 //! A season from its fixture list, and a match run by `ctl matches`.
 
 use serde_json::{Value, json};
+use stakehold_common::sys::world::SystemClock;
+use stakehold_raft::seam::Clock as _;
 
 use super::{DEPOSIT, Market, start};
 use crate::program::{
@@ -12,7 +14,9 @@ use crate::program::{
 async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() {
     let (cluster, directory) = (start().await, tempfile::tempdir().unwrap());
     let file = directory.path().join("season.csv");
-    let line = |flags: &str| format!("fixtures import {} --timezone Europe/London{flags}", file.display());
+    let line = |flags: &str| {
+        format!("fixtures import {} --timezone Europe/London --open-within-days 36500{flags}", file.display())
+    };
     let import = |rows: &str, flags: &str, expected: Value| {
         std::fs::write(&file, format!("Date,Time,HomeTeam,AwayTeam,FTHG,FTAG,HTHG,HTAG\n{rows}")).unwrap();
         let report = ctl_json(&cluster, &line(flags));
@@ -49,20 +53,83 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     import(played, "", counts(2, 2));
     assert_eq!(market.available(1).await, DEPOSIT - 1_000);
     ctl(&cluster, &format!("results confirm --event {event}"));
-    assert_eq!(market.available(1).await, DEPOSIT + 2_000);
+    assert_eq!(market.available(1).await, DEPOSIT + 2_000 - 40);
     ctl(&cluster, &format!("matches score {event} --full-time 2-2"));
     let report = import(played, "", counts(2, 0));
     assert!(report["notes"][0]["note"].as_str().unwrap().contains("keeps its newer one"), "{report}");
     assert_eq!(market.available(1).await, DEPOSIT - 1_000);
 
-    // Without its first row, the second meeting would settle the first.
-    import("2090-09-01,15:00,Fir,Box,,,,\n2090-12-01,15:00,Fir,Box,,,,\n", "", counts(0, 2));
-    for rows in
-        ["2090-12-01,15:00,Fir,Box,0,4,0,1\n", "2090-08-20,15:00,Fir,Box,1,0,0,0\n2090-09-01,15:00,Fir,Box,,,,\n"]
-    {
-        std::fs::write(&file, format!("Date,Time,HomeTeam,AwayTeam,FTHG,FTAG,HTHG,HTAG\n{rows}")).unwrap();
-        assert!(!ctl_command(&cluster, &line("")).output().unwrap().status.success());
-    }
-    import("2090-09-01,15:00,Fir,Box,,,,\n2090-12-01,15:00,Fir,Box,,,,\n", "", counts(0, 0));
     market.operator.wait_for("audit", json!({"sum": 0, "problems": []})).await;
+}
+
+fn day(later: i64) -> jiff::civil::Date {
+    let now = jiff::Timestamp::from_millisecond(SystemClock::default().now_ms() as i64).unwrap();
+    jiff::tz::TimeZone::UTC.to_datetime(now).date() + jiff::Span::new().days(later)
+}
+
+#[tokio::test]
+async fn bets_stay_on_their_match_while_the_list_is_respelt_and_rearranged() {
+    let (cluster, directory) = (start().await, tempfile::tempdir().unwrap());
+    let file = directory.path().join("season.json");
+    let import = |name: &str, rows: &[(i64, &str, &str, &str, Value)], flags: &str| {
+        let rows = rows.iter().map(|(later, time, home, away, score)| {
+            json!({"round": flags, "date": day(*later).to_string(), "time": time, "team1": home, "team2": away, "score": score})
+        });
+        std::fs::write(&file, json!({"name": name, "matches": Vec::from_iter(rows)}).to_string()).unwrap();
+        let output = ctl_command(&cluster, &format!("fixtures import {} --timezone UTC --json{flags}", file.display()))
+            .output()
+            .unwrap();
+        (serde_json::from_slice::<Value>(&output.stdout).unwrap(), output.status.success())
+    };
+    let waiting = || ctl_json(&cluster, "matches waiting")["matches"].take();
+    let (none, won) = (|| Value::Null, || json!({"ht": [1, 0], "ft": [2, 0]}));
+    let first = [
+        (2, "15:00", "Ash", "Elm", none()),
+        (3, "15:00", "Oak", "Yew", none()),
+        (4, "15:00", "Fir", "Box", none()),
+        (5, "", "Elm", "Oak", none()),
+    ];
+    let (report, _) = import("League", &first, "");
+    assert!(has(&report, &json!({"events": 4, "unopened": 4, "commission_bp": [200]})), "{report}");
+    assert_eq!((waiting().as_array().unwrap().len(), &waiting()[3]["start"]), (4, &Value::Null));
+    import("League", &first, " --commission 5");
+    let events = ctl_json(&cluster, "matches open-week league")["opened"].take();
+    let state = |at: usize| ctl_json(&cluster, &format!("matches show {}", events[at]));
+    let mut markets = Vec::new();
+    for at in 0..3 {
+        let market =
+            Market { id: state(at)["markets"][0]["market"].as_u64().unwrap(), operator: User::operator(&cluster) };
+        market.bet(2, 1, "LAY", (1_000 << at, 200)).await;
+        market.bet(1, 1, "BACK", (1_000 << at, 200)).await;
+        markets.push(market);
+    }
+
+    let (report, is_done) = import("The League", &first, "");
+    assert!(
+        !is_done && report["events"] == 0 && report["notes"][0]["note"].to_string().contains("--competition"),
+        "{report}"
+    );
+    let second = [
+        (2, "15:00", "FC Ash", "Elm", won()),
+        (60, "", "Oak", "Yew", none()),
+        (-90, "15:00", "Fir", "Box", won()),
+        (6, "15:00", "Elm", "Oak", none()),
+    ];
+    let (report, is_done) = import("League", &second, " --open-within-days 1");
+    assert!(!is_done && has(&report, &json!({"events": 3, "settled": 1})), "{report}");
+    assert!(has(&state(0), &json!({"home": "Ash", "full_time": {"home": 2}})));
+    assert_eq!([&state(1)["markets"][0]["shut"], &state(2)["markets"][0]["status"]], ["MATCH_MOVED", "SUSPENDED"]);
+    assert!(
+        has(&waiting(), &json!([{"cause": "SUSPENDED"}, {"cause": "UNOPENED"}, {"cause": "MOVED", "at_stake": 4_000}])),
+        "{}",
+        waiting()
+    );
+
+    ctl(&cluster, &format!("matches void {}", events[1]));
+    ctl(&cluster, &format!("results confirm --event {}", events[0]));
+    let (report, is_done) = import("League", &second, " --add-unpaired");
+    assert!(is_done && has(&report, &json!({"events": 4, "changed": 2})), "{report}");
+    let (report, is_done) = import("League", &second, "");
+    assert!(is_done && has(&report, &json!({"events": 4, "changed": 0})), "{report}");
+    assert_eq!((markets[0].available(1).await, &state(2)["full_time"]), (DEPOSIT + 950 - 4_000, &Value::Null));
 }

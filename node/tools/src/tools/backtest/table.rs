@@ -125,7 +125,10 @@ fn trim(field: &str) -> &str {
 
 /// Refuses a binary file, such as a workbook.
 pub fn decode(bytes: &[u8]) -> Result<String, Defect> {
-    let text = text::decode(bytes);
+    require_text(text::decode(bytes))
+}
+
+pub fn require_text(text: String) -> Result<String, Defect> {
     match text.split('\n').position(|line| line.contains('\0')) {
         Some(index) => Err(format!("line {}: this is not text; save the file as CSV in UTF-8", index + 1)),
         None => Ok(text),

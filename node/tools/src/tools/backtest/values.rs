@@ -39,7 +39,11 @@ impl DateOrder {
 fn slashed(text: &str) -> Option<([u16; 3], &str)> {
     let (date, rest) = text.split_at(text.find([' ', ',']).unwrap_or(text.len()));
     let [one, other, year] = *Vec::from_iter(date.split('/')) else { return None };
-    let century = [(2, 2_000), (4, 0)].into_iter().find(|(digits, _)| year.len() == *digits && one.len() <= 2)?.1;
+    // No date here is before 1970.
+    let century = [(2, if year < "70" { 2_000 } else { 1_900 }), (4, 0)]
+        .into_iter()
+        .find(|(digits, _)| year.len() == *digits && one.len() <= 2)?
+        .1;
     Some(([one.parse().ok()?, other.parse().ok()?, year.parse::<u16>().ok()? + century], rest.trim_start_matches(',')))
 }
 

@@ -91,11 +91,19 @@ impl FakeProvider {
     /// # Errors
     /// If no port is free, or its files cannot be used.
     pub async fn start(directory: &Path) -> io::Result<Self> {
+        Self::start_on(directory, None).await
+    }
+
+    /// Without a `port`, it takes the one that it had before, or else a free one.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start), and if the given port is taken.
+    pub async fn start_on(directory: &Path, port: Option<u16>) -> io::Result<Self> {
         let stored = files::read(&directory.join(BOOKS_FILE))?;
         let mut state: State = stored.map(|bytes| serde_json::from_slice(&bytes)).transpose()?.unwrap_or_default();
-        let listener = match TcpListener::bind((Ipv4Addr::LOCALHOST, state.port)).await {
-            Ok(listener) => listener,
-            Err(_) => TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?,
+        let listener = match TcpListener::bind((Ipv4Addr::LOCALHOST, port.unwrap_or(state.port))).await {
+            Err(_) if port.is_none() => TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?,
+            bound => bound?,
         };
         state.port = listener.local_addr()?.port();
         let random = || STANDARD.encode([(); 3].map(|()| SystemEntropy.next_u64().to_le_bytes()).concat());

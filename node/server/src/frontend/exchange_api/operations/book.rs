@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::{catalogue::MarketState, options::NonRunners},
     ordering::{
@@ -66,7 +67,7 @@ object! {
 }
 
 object! {
-    Runner { selection_id: RunnerId, handicap: Decimal, status: market::RunnerStatus, total_matched: Money } optional {
+    Runner { selection_id: u64, handicap: Decimal, status: market::RunnerStatus, total_matched: Money } optional {
         adjustment_factor: Decimal,
         last_price_traded: Price,
         removal_date: Time,
@@ -120,9 +121,10 @@ async fn book(call: &Call<'_>, id: MarketId, params: &Params) -> Result<Option<M
         None => Vec::new(),
     };
     let orders = group(&orders, |detail| Some(detail.order.runner));
-    let sources = Sources { params, state: &state, depth, starting, orders };
+    let selections = call.selections(id).await?;
+    let sources = Sources { params, selections, state: &state, depth, starting, orders };
     let runners = view.runners.iter().filter(|runner| {
-        params.selection_id.is_none_or(|id| market::runner_at(id, params.handicap) == Some(runner.runner))
+        params.selection_id.is_none_or(|id| selections.runner_at(id, params.handicap) == Some(runner.runner))
     });
     Ok(Some(MarketBook {
         market_id: MarketRef(id),
@@ -165,6 +167,7 @@ impl Params {
 /// What was read about one market.
 struct Sources<'a> {
     params: &'a Params,
+    selections: Selections,
     state: &'a MarketState,
     depth: DepthView,
     starting: Vec<RunnerSp>,
@@ -190,7 +193,7 @@ impl Sources<'_> {
         };
         let overall = params.match_projection.filter(|_| params.include_overall_position != Some(false));
         Runner {
-            selection_id: id.selection(),
+            selection_id: self.selections.id(id),
             handicap: market::handicap(id),
             status: market::runner_status(state, runner),
             total_matched: Money(book.map_or(runner.matched, |book| book.matched)),

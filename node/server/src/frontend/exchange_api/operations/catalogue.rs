@@ -5,9 +5,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::catalogue::{LadderType, MarketRow, MarketState},
-    types::{MarketId, Minor, RunnerId},
+    types::{MarketId, Minor},
 };
 
 use super::{
@@ -72,7 +73,7 @@ object! {
 object! { Ladder { r#type: LadderType } }
 
 object! {
-    Runner { selection_id: RunnerId, runner_name: String, handicap: Decimal, sort_priority: u32 }
+    Runner { selection_id: u64, runner_name: String, handicap: Decimal, sort_priority: u32 }
     optional { metadata: BTreeMap<String, String> }
 }
 
@@ -113,13 +114,14 @@ async fn project(call: &Call<'_>, row: &MarketRow, wanted: &BTreeSet<Projection>
     let (has_description, has_metadata) = (has(Projection::MarketDescription), has(Projection::RunnerMetadata));
     let has_runners = has_metadata || has(Projection::RunnerDescription);
     let state = if has_description || has_runners { call.market(row.summary.market).await? } else { None };
+    let selections = if has_runners { Some(call.selections(row.summary.market).await?) } else { None };
     Ok(MarketCatalogue {
         market_id: MarketRef(row.summary.market),
         market_name: row.summary.name.clone(),
         total_matched: Money(row.summary.matched),
         market_start_time: has(Projection::MarketStartTime).then(|| start_time(row)),
         description: state.as_ref().filter(|_| has_description).map(describe),
-        runners: state.filter(|_| has_runners).map(|state| runners(state, has_metadata)),
+        runners: state.zip(selections).map(|(state, selections)| runners(state, selections, has_metadata)),
         event_type: has(Projection::EventType).then(|| Category::event_type(row)),
         competition: Category::competition(row).filter(|_| has(Projection::Competition)),
         event: has(Projection::Event).then(|| Event::of(row)),
@@ -148,15 +150,15 @@ fn describe(state: &MarketState) -> Description {
     }
 }
 
-fn runners(mut state: MarketState, has_metadata: bool) -> Vec<Runner> {
+fn runners(mut state: MarketState, selections: Selections, has_metadata: bool) -> Vec<Runner> {
     let runners = state.view.runners.into_iter().zip(1..).map(|(runner, sort_priority)| {
         let metadata = has_metadata.then(|| {
             let mut metadata = state.catalogue.runners.remove(&runner.runner).unwrap_or_default().metadata;
-            metadata.entry("runnerId".into()).or_insert_with(|| runner.runner.to_string());
+            metadata.entry("runnerId".into()).or_insert_with(|| selections.id(runner.runner).to_string());
             metadata
         });
         Runner {
-            selection_id: runner.runner.selection(),
+            selection_id: selections.id(runner.runner),
             runner_name: market::runner_name(&state.view.definition, runner.runner, &runner.name).into(),
             handicap: market::handicap(runner.runner),
             sort_priority,

@@ -10,6 +10,7 @@ use std::{
     sync::Arc,
 };
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
@@ -25,7 +26,7 @@ use super::common::{Window, allows, allows_ref, bets_by_market, check_count, che
 use crate::frontend::exchange_api::{
     call::{Call, Orders, READS_AT_ONCE, gather, read},
     fault::Fault,
-    wire::{Decimal, Id, MarketRef, Time, TimeRange, market, market::runner_at},
+    wire::{Decimal, Id, MarketRef, Time, TimeRange, market},
 };
 
 const IDS_MAX: usize = 1_000;
@@ -158,8 +159,11 @@ impl Search<'_> {
             None => call.orders(*id, Orders::All, has_status).await?,
         };
         orders.retain(has_status);
-        let unfiltered = orders.len();
-        orders.retain(|detail| params.selects(detail));
+        if orders.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (unfiltered, selections) = (orders.len(), call.selections(*id).await?);
+        orders.retain(|detail| params.selects(detail, selections));
         let state = if orders.is_empty() { None } else { call.market(*id).await? };
         let Some(state) = state else { return Ok(Vec::new()) };
         let event = call.event(state.view.summary.event).await?;
@@ -169,7 +173,8 @@ impl Search<'_> {
             return Ok(Vec::new());
         }
         let is_whole = params.bet_ids.is_empty() && orders.len() == unfiltered;
-        let market = Arc::new(Market::new(&state, event, result.as_ref().map(|result| result.amounts), is_whole));
+        let market =
+            Arc::new(Market::new(&state, selections, event, result.as_ref().map(|result| result.amounts), is_whole));
         let bets = orders.into_iter().filter_map(|detail| {
             let at = params.bet_status.time(&detail, &state, result.as_ref())?;
             params.settled_date_range.contains(at).then(|| Bet { market: Arc::clone(&market), detail, at })
@@ -193,9 +198,10 @@ impl Params {
         at.is_none_or(|at| self.settled_date_range.contains(at))
     }
 
-    fn selects(&self, OrderDetail { order, facts, .. }: &OrderDetail) -> bool {
+    fn selects(&self, OrderDetail { order, facts, .. }: &OrderDetail, selections: Selections) -> bool {
         let is_runner = |named: &Selection| {
-            named.market_id.0 == order.market && runner_at(named.selection_id, named.handicap) == Some(order.runner)
+            named.market_id.0 == order.market
+                && selections.runner_at(named.selection_id, named.handicap) == Some(order.runner)
         };
         self.side.is_none_or(|side| side == order.side)
             && allows_ref(&self.customer_order_refs, facts.refs.order_ref.as_ref())

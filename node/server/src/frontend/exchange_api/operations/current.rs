@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::catalogue::MarketState,
     ordering::{
         order_details::OrderDetail,
         starting_price::{OrderType, SpTerms},
     },
-    types::{MarketId, MarketStatus, Minor, Persistence, Reference, RunnerId, Side},
+    types::{MarketId, MarketStatus, Minor, Persistence, Reference, Side},
 };
 
 use super::common::{
@@ -81,7 +82,7 @@ object! {
     /// The further fields of a current order.
     InList {
         market_id: MarketRef,
-        selection_id: RunnerId,
+        selection_id: u64,
         handicap: Decimal,
         price_size: PriceSize,
         average_price_matched: Decimal,
@@ -131,8 +132,13 @@ async fn in_market(
     orders.retain(wanted);
     let state = if orders.is_empty() { None } else { unsettled(call, id).await? };
     let Some(state) = state else { return Ok(Vec::new()) };
-    let ranked =
-        |detail| Some((params.rank(detail, &state)?, Order::in_list(detail, &state, params.include_item_description)));
+    let selections = call.selections(id).await?;
+    let ranked = |detail| {
+        Some((
+            params.rank(detail, &state)?,
+            Order::in_list(detail, &state, selections, params.include_item_description),
+        ))
+    };
     Ok(orders.iter().filter_map(ranked).collect())
 }
 
@@ -206,11 +212,11 @@ impl Order {
         Self { in_book: Some(in_book), ..Self::new(detail) }
     }
 
-    fn in_list(detail: &OrderDetail, state: &MarketState, is_described: bool) -> Self {
+    fn in_list(detail: &OrderDetail, state: &MarketState, selections: Selections, is_described: bool) -> Self {
         let (order, market_version) = (&detail.order, MarketVersion { version: Some(state.version) });
         let in_list = InList {
             market_id: MarketRef(order.market),
-            selection_id: order.runner.selection(),
+            selection_id: selections.id(order.runner),
             handicap: market::handicap(order.runner),
             price_size: PriceSize { price: Price(order.price), size: limit_size(detail, order.size) },
             average_price_matched: Decimal::average_price(order.matched_value, order.matched),

@@ -8,7 +8,7 @@ use stakehold_actors::{
         ordering::starting_price::SpTerms,
         reads::market_data::RunnerPosition,
         trading::settlement::commission,
-        types::{MarketId, MarketStatus, Minor, RunnerId, Side},
+        types::{MarketId, MarketStatus, Minor, Side},
     },
 };
 
@@ -28,7 +28,7 @@ params! {
 }
 
 object! { Market { market_id: MarketRef, profit_and_losses: Vec<Runner> } optional { commission_applied: Decimal } }
-object! { Runner { selection_id: RunnerId, if_win: Money } optional { if_lose: Money } }
+object! { Runner { selection_id: u64, if_win: Money } optional { if_lose: Money } }
 
 pub async fn list(call: &Call<'_>, params: Params) -> Result<Vec<Market>, Fault> {
     check_weight(WEIGHT * params.market_ids.len())?;
@@ -56,10 +56,13 @@ async fn in_market(
     let discount_bp = if state.catalogue.flags.discount { discount_bp } else { 0 };
     let net = |profit| Money(profit - commission(profit, rate_bp, discount_bp));
     let all_lose: Minor = runners.iter().map(|runner| runner.if_lose).sum();
+    let selections = call.selections(market).await?;
     let outcomes =
         runners.iter().map(|&RunnerPosition { runner, if_win, if_lose, .. }| match state.view.definition.winners {
-            1 => Runner { selection_id: runner, if_win: net(all_lose - if_lose + if_win), if_lose: None },
-            _ => Runner { selection_id: runner, if_win: net(if_win), if_lose: Some(net(if_lose)) },
+            1 => {
+                Runner { selection_id: selections.id(runner), if_win: net(all_lose - if_lose + if_win), if_lose: None }
+            }
+            _ => Runner { selection_id: selections.id(runner), if_win: net(if_win), if_lose: Some(net(if_lose)) },
         });
     // Basis points times basis points are millionths of a percent.
     let percent = Decimal(i64::from(rate_bp) * (10_000 - i64::from(discount_bp)));

@@ -72,7 +72,7 @@ proptest! {
     fn every_spelling_gives_the_same_order(tick in 0..TICKS, size in 1..10_000_000_000_i64, choices: u64) {
         let price = Tick::new(tick).unwrap().price();
         let clean: placing::Params = parse(&place(price, size).to_string()).unwrap();
-        let order = clean.orders().unwrap().remove(0).order;
+        let order = clean.orders(Default::default()).unwrap().remove(0).order;
         prop_assert_eq!((order.price, order.size), (price, Minor(size)));
         let text = envelope(&respell(place(price, size), &mut { choices }));
         prop_assert_eq!(parse(Envelope::parse(&text).unwrap().params()), Ok(clean));
@@ -91,7 +91,7 @@ proptest! {
         text.insert_str(at.index(text.len()), &noise);
         let call = Envelope::parse(&text).ok().filter(|call| call.operation(Service::Sports).is_ok());
         let params = call.and_then(|call| parse::<placing::Params>(call.params()).ok());
-        for placed in params.and_then(|params| params.orders().ok()).unwrap_or_default() {
+        for placed in params.and_then(|params| params.orders(Default::default()).ok()).unwrap_or_default() {
             prop_assert!(placed.order.price > 100 && (Minor(1)..=Minor::MAX_AMOUNT).contains(&placed.order.size));
         }
     }

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::{
     api::{AccountView, ApiError, OrdersPage, Principal, Request, Response},
     domain::{
@@ -84,6 +85,15 @@ impl Reader {
     ) -> Result<Paged<OrderDetail, OrderId>, ApiError> {
         let page = OrdersPage { open: false, after, limit: PAGE_MAX };
         read!(self, Request::MarketOrders { account: Some(account), market, page } => OrderDetails)
+    }
+
+    pub async fn selections(&self, market: MarketId) -> Result<Selections, ApiError> {
+        loop {
+            match Selections::of(&self.api, market).await {
+                Err(error) if is_transient(&error) => sleep(RETRY_PAUSE).await,
+                outcome => return outcome,
+            }
+        }
     }
 
     async fn call(&self, request: Request) -> Result<Response, ApiError> {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     listing::{catalogue::MarketState, events::Event},
     reads::views::RunnerView,
-    trading::lines::{self, Handicap, LineResult},
+    trading::lines::{self, LineResult},
     types::{MarketDefinition, MarketResult, RunnerId},
 };
 
@@ -88,11 +88,6 @@ pub fn handicap(runner: RunnerId) -> Decimal {
 /// The stream leaves out a handicap of 0.
 pub fn hc(runner: RunnerId) -> Option<Decimal> {
     Some(handicap(runner)).filter(|handicap| *handicap != Decimal::ZERO)
-}
-
-/// `None` if no market can have this selection at this handicap.
-pub fn runner_at(selection: u64, handicap: Option<Decimal>) -> Option<RunnerId> {
-    RunnerId(selection).at(Handicap::from_millionths(handicap.unwrap_or_default().0)?)
 }
 
 /// Without the handicap, which clients show by themselves.

@@ -58,6 +58,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/result.js",
     "operator/settings.js",
     "operator/standing.js",
+    "operator/waiting.js",
     "payments/all.js",
     "payments/list.js",
     "payments/own.js",

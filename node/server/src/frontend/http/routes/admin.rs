@@ -8,6 +8,7 @@ use crate::protocol::json::{
     acts::{Acts, Approval, Approvals, ApproveAll, ApprovedAll},
     backup::{DismissLostWithdrawal, LostWithdrawals},
     logins::{ResetCode, ResetLogin, SetStanding},
+    matches::WaitingMatches,
     results::PendingResults,
     staff::{
         AddServiceKey, AddStaff, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, Policy, ServiceKeys, SetRoles,
@@ -40,6 +41,7 @@ pub enum AdminRoute {
     ApproveAll,
     PendingResults,
     ConfirmResult,
+    WaitingMatches,
 }
 
 const fn admin(method: Method, path: &'static str, name: &'static str, summary: &'static str, to: AdminRoute) -> Route {
@@ -232,3 +234,12 @@ pub(super) const CONFIRM_RESULT: Route = admin(
     AdminRoute::ConfirmResult,
 )
 .body::<Empty>();
+
+pub(super) const WAITING_MATCHES: Route = admin(
+    Method::GET,
+    "/v1/waiting-matches",
+    "waiting_matches",
+    "List the matches that have moved, and those of the coming week that are not open",
+    AdminRoute::WaitingMatches,
+)
+.answer::<WaitingMatches>();

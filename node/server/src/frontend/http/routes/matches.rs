@@ -150,3 +150,31 @@ pub(super) const TEAMS: Route = call(
 .operator()
 .body::<matches::SetTeams>()
 .answer::<matches::Match>();
+
+pub(super) const KEEP: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/keep",
+    "keep_match",
+    "Let the bets stand on a match that has moved by more than three days",
+    |input| {
+        let reference = input.json::<markets::OnlyReference>()?.reference;
+        on_event(input, MatchAction::Keep { reference: input.reference(reference) })
+    },
+)
+.operator()
+.body::<markets::OnlyReference>()
+.answer::<matches::Match>();
+
+pub(super) const COMMISSION: Route = call(
+    Method::POST,
+    "/v1/matches/{event}/commission",
+    "set_commission",
+    "Change the commission in an event's markets that have no order",
+    |input| {
+        let matches::SetCommission { commission_bp, markets, reference } = input.json()?;
+        on_event(input, MatchAction::SetCommission { commission_bp, markets, reference: input.reference(reference) })
+    },
+)
+.operator()
+.body::<matches::SetCommission>()
+.answer::<matches::Match>();

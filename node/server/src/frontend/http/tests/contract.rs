@@ -170,6 +170,7 @@ pub(super) fn body(name: &str) -> Value {
             odds["market"] = 100_000_001.into();
             json!({"markets": [odds]})
         }
+        "set_commission" => json!({"commission_bp": 200}),
         "set_teams" => json!({"home": "A", "away": "B"}),
         "approve_all" => json!({"approvals": [1024]}),
         "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),

@@ -6,7 +6,10 @@ use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
     domain::oversight::{
-        login::{Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, NameKey, UserName},
+        login::{
+            Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest,
+            NameKey, UserName,
+        },
         person::PersonAction,
     },
 };
@@ -94,18 +97,22 @@ impl Api {
         .await
     }
 
-    /// Sets a password with a reset code or one from a recovery mail, and returns the user name.
+    /// Sets a password with a reset code or one from a recovery mail, and returns the user name. Without a password it only
+    /// checks the code.
     pub(crate) async fn redeem_code(
         &self,
         code: &str,
-        password: &str,
+        password: Option<&str>,
         address: IpAddr,
     ) -> Result<UserName, LoginError> {
-        self.check_new_password(password)?;
+        password.iter().try_for_each(|password| self.check_new_password(password))?;
         self.within_budget(address, async {
             let (reset, recovery) =
                 (tokens::parse(tokens::RESET_CODE, code), tokens::parse(tokens::RECOVERY_CODE, code));
             let (holder, code) = reset.or(recovery).ok_or(LoginError::Denied)?;
+            // A node of an older release does not know this read.
+            let user = if self.is_upgraded() { Some(self.code_user(holder, code).await?) } else { None };
+            let Some(password) = password else { return Ok(user.ok_or(ApiError::Unavailable)?) };
             let hash = self.hash_password(self.enter_hasher()?, password).await?;
             let action = match reset {
                 Some(_) => LoginAction::Redeem { code, hash },
@@ -118,6 +125,14 @@ impl Api {
             self.read_login(holder).await?.user.ok_or(LoginError::Denied)
         })
         .await
+    }
+
+    async fn code_user(&self, holder: Holder, code: Digest) -> Result<UserName, LoginError> {
+        match self.backend.login(LoginRequest::Read(LoginQuery::CodeUser(holder, code, self.clock.now_ms()))).await {
+            Ok(LoginOutcome::User(user)) => Ok(user),
+            Ok(_) | Err(ApiError::Refused(_)) => Err(LoginError::Denied),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Runs a step unless the address has failed too often, and charges it for a denial.

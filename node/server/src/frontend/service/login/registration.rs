@@ -80,15 +80,15 @@ impl Api {
         let registration = self.unseal(link).await?.ok_or_else(|| invalid(DEAD_LINK))?;
         let (email, mark, marks) =
             (registration.details.email.clone(), registration.details.mark, registration.details.marks());
+        if self.is_taken(email.key()).await? {
+            return Err(invalid(USED_LINK));
+        }
         self.within_budget(address, async {
             let is_short = password.chars().count() <= passwords::TYPED_CHARS_MAX;
             let is_right = is_short && self.enter_hasher()?.verify(password, registration.password).await?;
             if is_right { Ok(()) } else { Err(LoginError::Denied) }
         })
         .await?;
-        if self.is_taken(email.key()).await? {
-            return Err(invalid(USED_LINK));
-        }
         let linked = self.linked_accounts(&marks).await?;
         let account = self.claim_address(&email).await?;
         let step = async |action| self.login_step(Holder::Account(account), LoginAction::Person(action)).await;

@@ -141,7 +141,7 @@ async fn under_four_eyes_approving_needs_a_fresh_login() {
     let mut session = String::new();
     for user in ["ann", "bob"] {
         let issued = operator.add_staff(user, None, Roles::ALL).await.unwrap();
-        api.redeem_code(&issued.code, ATTEMPT.password, address).await.unwrap();
+        api.redeem_code(&issued.code, Some(ATTEMPT.password), address).await.unwrap();
         let Ok(Step::Session { token, .. }) = api.log_in(Attempt { user, code: Code::Later, ..ATTEMPT }).await else {
             panic!("no session")
         };

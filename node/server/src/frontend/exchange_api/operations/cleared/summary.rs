@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::{catalogue::MarketState, events::Event},
     ordering::{
@@ -9,7 +10,7 @@ use stakehold_actors::domain::{
         starting_price::{OrderType, SpTerms},
     },
     reads::cleared::ClearedAmounts,
-    types::{MarketDefinition, Minor, Persistence, Reference, RunnerId, Side},
+    types::{MarketDefinition, Minor, Persistence, Reference, Side},
 };
 
 use super::{BetStatus, Params};
@@ -22,6 +23,7 @@ words! {
 
 pub struct Market {
     definition: MarketDefinition,
+    selections: Selections,
     start: Time,
     event: Event,
     amounts: Option<ClearedAmounts>,
@@ -30,8 +32,21 @@ pub struct Market {
 }
 
 impl Market {
-    pub fn new(state: &MarketState, event: Event, amounts: Option<ClearedAmounts>, is_whole: bool) -> Self {
-        Self { definition: state.view.definition.clone(), start: market::market_time(state), event, amounts, is_whole }
+    pub fn new(
+        state: &MarketState,
+        selections: Selections,
+        event: Event,
+        amounts: Option<ClearedAmounts>,
+        is_whole: bool,
+    ) -> Self {
+        Self {
+            definition: state.view.definition.clone(),
+            selections,
+            start: market::market_time(state),
+            event,
+            amounts,
+            is_whole,
+        }
     }
 }
 
@@ -49,7 +64,7 @@ object! {
         event_type_id: Id,
         event_id: Id,
         market_id: MarketRef,
-        selection_id: RunnerId,
+        selection_id: u64,
         handicap: Decimal,
         side: Side,
         bet_id: Id,
@@ -64,7 +79,7 @@ impl Key {
             event_type_id: (by >= GroupBy::EventType).then_some(market::event_type(event).0),
             event_id: (by >= GroupBy::Event).then_some(Id(event.event.0)),
             market_id: (by >= GroupBy::Market).then_some(MarketRef(order.market)),
-            selection_id: (by >= GroupBy::Runner).then_some(order.runner.selection()),
+            selection_id: (by >= GroupBy::Runner).then_some(bet.market.selections.id(order.runner)),
             handicap: (by >= GroupBy::Runner).then_some(market::handicap(order.runner)),
             side: (by >= GroupBy::Side).then_some(order.side),
             bet_id: (by == GroupBy::Bet).then_some(Id(order.order.0)),

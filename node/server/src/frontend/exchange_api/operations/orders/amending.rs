@@ -101,7 +101,7 @@ pub async fn update(call: &mut Call<'_>, params: UpdateParams) -> Result<Report<
     for (outcome, Update { bet_id, new_persistence_type }) in outcomes.iter_mut().zip(&params.instructions) {
         if outcome.is_ok() && open.iter().any(|old| (old.order.0, old.persistence) == (bet_id.0, *new_persistence_type))
         {
-            *outcome = Err(Cause::NoActionRequired.into());
+            *outcome = Err(Failure::Refused(Cause::NoActionRequired, Flaw::NoActionRequired));
         }
     }
     let report =

@@ -1,5 +1,6 @@
 //! A place instruction, its translation into an order, and its report.
 
+use crate::frontend::exchange_api::wire::Selections;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use stakehold_actors::domain::{
     ordering::{
@@ -14,7 +15,7 @@ use stakehold_actors::domain::{
 use super::report::{Failure, Flaw, Status, verdict};
 use crate::frontend::exchange_api::{
     operations::common::OrderStatus,
-    wire::{Decimal, Id, Money, Time, market::runner_at},
+    wire::{Decimal, Id, Money, Time},
 };
 
 words! { TimeInForce { FillOrKill } }
@@ -59,8 +60,9 @@ echoed! { MarketOnClose { liability: Decimal } }
 
 impl Instruction {
     /// Checks what needs no state. The market checks the rest.
-    pub fn order(&self, strategy: Option<&str>) -> Result<BatchOrder, Flaw> {
-        let (runner, side) = (runner_at(self.selection_id, self.handicap).ok_or(Flaw::InvalidRunner)?, self.side);
+    pub fn order(&self, selections: Selections, strategy: Option<&str>) -> Result<BatchOrder, Flaw> {
+        let (runner, side) =
+            (selections.runner_at(self.selection_id, self.handicap).ok_or(Flaw::InvalidRunner)?, self.side);
         let refs = OrderRefs {
             order_ref: label(self.customer_order_ref.as_deref(), ORDER_REF_MAX, Flaw::InvalidCustomerOrderRef)?,
             strategy_ref: label(strategy, STRATEGY_REF_MAX, Flaw::InvalidCustomerStrategyRef)?,

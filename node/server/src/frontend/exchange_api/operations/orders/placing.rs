@@ -2,11 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
         ordering::batch::{BATCH_MAX, Batch, BatchOrder, BatchRefusal},
-        types::{MarketStatus, OrderView},
+        types::{MarketId, MarketStatus, OrderView, RunnerId},
     },
 };
 
@@ -14,7 +15,7 @@ use super::{
     check_instructions, customer_ref,
     instruction::{Instruction, PlaceReport},
     reference,
-    report::{Failure, Flaw, Outcomes, Report, all_failed},
+    report::{Cause, Failure, Flaw, Outcomes, Report, all_failed},
 };
 use crate::frontend::{
     exchange_api::{
@@ -44,9 +45,11 @@ type Placed = Outcomes<Option<OrderView>>;
 
 impl Params {
     /// The orders, or the index and failure of the first instruction that is not one.
-    pub fn orders(&self) -> Result<Vec<BatchOrder>, (usize, Failure)> {
-        let orders =
-            self.instructions.iter().map(|instruction| instruction.order(self.customer_strategy_ref.as_deref()));
+    pub fn orders(&self, selections: Selections) -> Result<Vec<BatchOrder>, (usize, Failure)> {
+        let orders = self
+            .instructions
+            .iter()
+            .map(|instruction| instruction.order(selections, self.customer_strategy_ref.as_deref()));
         orders.enumerate().map(|(index, order)| order.map_err(|flaw| (index, flaw.into()))).collect()
     }
 }
@@ -56,9 +59,11 @@ pub async fn place(call: &mut Call<'_>, params: Params) -> Result<Report<PlaceRe
     check_instructions(count, BATCH_MAX)?;
     params.instructions.iter().try_for_each(|instruction| check_handicap(instruction.handicap))?;
     let customer_ref = customer_ref(params.customer_ref.as_deref())?;
-    let outcomes = match params.orders() {
-        Err((index, failure)) => one_failed(failure, index, count),
-        Ok(orders) => {
+    let outcomes = match Selections::of(&call.state.api, params.market_id.0).await.map(|ids| params.orders(ids)) {
+        Err(error) => all_failed(Failure::of(CallError::Api(error))?, count),
+        Ok(Err((index, failure))) => one_failed(failure, index, count),
+        Ok(Ok(orders)) => {
+            let runners = Vec::from_iter(orders.iter().map(|order| order.order.runner));
             let (account, market, nonce) = (call.account, params.market_id.0, call.state.api.new_id());
             let reference = reference(customer_ref.as_ref(), nonce);
             let market_version = params.market_version.and_then(|market| market.version);
@@ -66,14 +71,26 @@ pub async fn place(call: &mut Call<'_>, params: Params) -> Result<Report<PlaceRe
             let batch = Batch { account, market, reference, nonce, market_version, orders };
             let is_async = params.r#async == Some(true) && Box::pin(looks_acceptable(call, &batch)).await?;
             let request = Request::PlaceBatch(Box::new(batch));
-            if is_async {
+            let mut placed = if is_async {
                 in_background(call, request, count).await?
             } else {
                 outcomes(call.context.call(request).await, count)?
+            };
+            if placed.first().and_then(|first| first.as_ref().err()) == Some(&Cause::MarketSuspended.into()) {
+                Box::pin(name_removed(call, market, &runners, &mut placed)).await;
             }
+            placed
         }
     };
     Ok(Report::new(Some(params.market_id), customer_ref, params.instructions, outcomes, PlaceReport::new))
+}
+
+/// A removal suspends the market. A bot that hears only that would send the bet again.
+async fn name_removed(call: &Call<'_>, market: MarketId, runners: &[RunnerId], placed: &mut Placed) {
+    let Ok(Some(state)) = call.market(market).await else { return };
+    for (outcome, _) in placed.iter_mut().zip(runners).filter(|(_, runner)| state.removed_at.contains_key(runner)) {
+        *outcome = Err(Failure::Refused(Cause::MarketSuspended, Flaw::RunnerRemoved));
+    }
 }
 
 /// In play, a market refuses orders only after the bet delay. A request that it would probably refuse therefore waits

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use crate::frontend::exchange_api::wire::Selections;
+use crate::frontend::service::CallError;
 use futures::future::join_all;
 use stakehold_actors::{
     api::{Details, Request, Response},
@@ -46,9 +48,16 @@ object! {
 pub async fn replace(call: &mut Call<'_>, params: Params) -> Result<Report<ReplaceReport>, Fault> {
     check_instructions(params.instructions.len(), CHANGES_MAX)?;
     let customer_ref = customer_ref(params.customer_ref.as_deref())?;
-    let (outcomes, details) = execute(call, &params, customer_ref.as_ref()).await?;
+    let selections = Selections::of(&call.state.api, params.market_id.0).await;
+    let (outcomes, details) = match selections.clone() {
+        Ok(_) => execute(call, &params, customer_ref.as_ref()).await?,
+        Err(error) => (all_failed(Failure::of(CallError::Api(error))?, params.instructions.len()), Details::default()),
+    };
+    let selections = selections.ok();
     let (call, pairs) = (&*call, params.instructions.iter().zip(&outcomes));
-    let halves = join_all(pairs.map(|(replace, outcome)| halves(call, replace, outcome.as_ref().ok(), &details))).await;
+    let halves =
+        join_all(pairs.map(|(replace, outcome)| halves(call, selections, replace, outcome.as_ref().ok(), &details)))
+            .await;
     let now = Time(call.state.api.clock.now_ms());
     Ok(Report::new(Some(params.market_id), customer_ref, halves, outcomes, |(cancel, place), outcome| {
         let (status, error_code) = verdict(&outcome);
@@ -96,6 +105,7 @@ fn failure(refusal: Refusal) -> Failure {
 /// The instructions that the report repeats. Clients require the second even for an unknown bet, which gets zeros.
 async fn halves(
     call: &Call<'_>,
+    selections: Option<Selections>,
     replace: &Replace,
     new: Option<&OrderView>,
     details: &Details,
@@ -110,7 +120,7 @@ async fn halves(
     let order = order.as_ref();
     let place = Instruction {
         order_type: OrderType::Limit,
-        selection_id: order.map_or(0, |order| order.runner.selection().0),
+        selection_id: order.zip(selections).map_or(0, |(order, selections)| selections.id(order.runner)),
         side: order.map_or(Side::Back, |order| order.side),
         handicap: Some(order.map_or(Decimal::ZERO, |order| market::handicap(order.runner))),
         limit_order: Some(LimitOrder {

@@ -27,7 +27,7 @@ words! {
         BetTakenOrLapsed, ErrorInOrder, InsufficientFunds, InvalidBetId, InvalidBetSize, InvalidBidType,
         InvalidCustomerOrderRef, InvalidCustomerStrategyRef, InvalidMinFillSize, InvalidOdds, InvalidOrderType,
         InvalidPersistenceType, InvalidProfitRatio, InvalidRunner, LossLimitExceeded, MarketNotOpenForBspBetting,
-        RelatedActionFailed, RunnerRemoved, TimeInForceConflict, UnexpectedMinFillSize,
+        NoActionRequired, RelatedActionFailed, RunnerRemoved, TimeInForceConflict, UnexpectedMinFillSize,
     }
 }
 
@@ -106,6 +106,8 @@ impl From<Refusal> for Failure {
             | R::RelatedMarketChanged
             | R::ResultPending
             | R::NamedByRule
+            | R::MatchMoved
+            | R::HasOrders
             | R::ScoreConflict
             | R::NotAMatch
             | R::OtherTeams

@@ -1,5 +1,6 @@
 //! The published `marketDefinition`. Pure.
 
+use crate::frontend::exchange_api::wire::Selections;
 use serde::Serialize;
 use stakehold_actors::domain::{
     listing::{
@@ -8,7 +9,7 @@ use stakehold_actors::domain::{
         options::NonRunners,
     },
     ordering::starting_price::Reconciliation,
-    types::{MarketStatus, RunnerId},
+    types::MarketStatus,
 };
 
 use crate::frontend::exchange_api::{
@@ -68,7 +69,7 @@ struct PriceLadder {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Runner<'a> {
-    id: RunnerId,
+    id: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     hc: Option<Decimal>,
     name: &'a str,
@@ -83,7 +84,7 @@ struct Runner<'a> {
 }
 
 impl<'a> Definition<'a> {
-    pub fn new(state: &'a MarketState, event: &'a Event) -> Self {
+    pub fn new(state: &'a MarketState, selections: Selections, event: &'a Event) -> Self {
         let MarketState { view, catalogue, .. } = state;
         let is_paying = view.summary.status == MarketStatus::Closed && !is_settled(state);
         Self {
@@ -118,14 +119,14 @@ impl<'a> Definition<'a> {
             race_type: catalogue.race_type.as_deref(),
             number_of_winners: view.definition.winners,
             number_of_active_runners: market::active_runners(state),
-            runners: runners(state).collect(),
+            runners: runners(state, selections).collect(),
         }
     }
 }
 
-fn runners(state: &MarketState) -> impl Iterator<Item = Runner<'_>> {
-    state.view.runners.iter().zip(1..).map(|(runner, sort_priority)| Runner {
-        id: runner.runner.selection(),
+fn runners(state: &MarketState, selections: Selections) -> impl Iterator<Item = Runner<'_>> {
+    state.view.runners.iter().zip(1..).map(move |(runner, sort_priority)| Runner {
+        id: selections.id(runner.runner),
         hc: market::hc(runner.runner),
         name: market::runner_name(&state.view.definition, runner.runner, &runner.name),
         sort_priority,

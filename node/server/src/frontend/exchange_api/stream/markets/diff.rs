@@ -3,10 +3,7 @@
 use std::{collections::BTreeMap, ops::Not, sync::Arc};
 
 use serde::Serialize;
-use stakehold_actors::domain::{
-    listing::events::Event,
-    types::{Minor, RunnerId},
-};
+use stakehold_actors::domain::{listing::events::Event, types::Minor};
 
 use super::{definition::Definition, snapshot::Snapshot};
 use crate::frontend::exchange_api::{
@@ -38,7 +35,7 @@ pub struct MarketChange<'a> {
 
 #[derive(Serialize)]
 struct RunnerChange {
-    id: RunnerId,
+    id: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     hc: Option<Decimal>,
     #[serde(flatten)]
@@ -95,7 +92,7 @@ pub fn change<'a>(old: Option<&View>, new: &'a View, projection: &Projection) ->
         img: old.is_none(),
         con: before.is_some_and(|before| now.book.sequence > before.book.sequence + 1),
         market_definition: (is_redefined && projection.has(Field::ExMarketDef))
-            .then(|| Definition::new(&now.state, &new.event)),
+            .then(|| Definition::new(&now.state, now.selections, &new.event)),
         rc,
         tv: (has_traded && projection.has(Field::ExTradedVol)).then(|| Money(now.matched())),
     };
@@ -116,7 +113,7 @@ fn runner_changes(before: Option<&Snapshot>, now: &Snapshot, projection: &Projec
             }
         }
         changes.extend((!members.is_empty()).then_some(RunnerChange {
-            id: runner.runner.selection(),
+            id: now.selections.id(runner.runner),
             hc: hc(runner.runner),
             members,
         }));

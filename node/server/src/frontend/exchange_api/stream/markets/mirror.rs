@@ -135,7 +135,7 @@ impl Keeper {
         loop {
             let (depth, state) = tokio::try_join!(self.reader.depth(self.market), self.reader.state(self.market))?;
             if depth.version == state.version {
-                let mut snapshot = Snapshot::new(*depth, *state);
+                let mut snapshot = Snapshot::new(*depth, *state, self.reader.selections(self.market).await?);
                 if snapshot.state.catalogue.flags.starting_price {
                     snapshot.set_starting_prices(self.reader.starting_prices(self.market).await?);
                 }

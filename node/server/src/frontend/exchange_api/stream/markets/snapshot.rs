@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::catalogue::MarketState,
     ordering::starting_price::{Reconciliation, RunnerSp, StartingPrices},
@@ -21,6 +22,7 @@ use crate::{
 #[derive(Clone)]
 pub struct Snapshot {
     pub state: Arc<MarketState>,
+    pub selections: Selections,
     pub book: BookView,
     /// For each runner of `book`, lowest price first.
     pub traded: Vec<Arc<Vec<(u32, Minor)>>>,
@@ -30,9 +32,9 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    pub fn new(DepthView { book, traded, .. }: DepthView, state: MarketState) -> Self {
+    pub fn new(DepthView { book, traded, .. }: DepthView, state: MarketState, selections: Selections) -> Self {
         let traded = traded.into_iter().map(Arc::new).collect();
-        Self { state: Arc::new(state), book, traded, starting_prices: None, with_virtual: OnceLock::new() }
+        Self { state: Arc::new(state), selections, book, traded, starting_prices: None, with_virtual: OnceLock::new() }
     }
 
     /// Skips a delta that the snapshot includes, since the leader's read can be ahead of this node's feed.

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
+use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     ordering::order_details::OrderFacts,
     records::Fill,
@@ -19,6 +20,7 @@ use crate::frontend::exchange_api::{answers::Ticket, stream::request::OrderFilte
 
 #[derive(Default)]
 pub struct Blotter {
+    selections: Selections,
     /// Only those that can still change. Before the image, the orders to show in it.
     sent: BTreeMap<OrderId, Order>,
     ladders: BTreeMap<Rung, Minor>,
@@ -30,6 +32,9 @@ pub struct Blotter {
     is_conflated: bool,
 }
 
+/// What was read of a market.
+pub type Loaded = (Selections, Vec<Order>);
+
 /// When an update arrived.
 #[derive(Clone, Copy)]
 pub struct Seen {
@@ -39,9 +44,13 @@ pub struct Seen {
 }
 
 impl Blotter {
+    pub fn empty(selections: Selections) -> Self {
+        Self { selections, ..Self::default() }
+    }
+
     /// Orders that are held back follow the image as updates.
-    pub fn new(orders: Vec<Order>, seen: Seen, is_held: impl Fn(&OrderView, Ticket) -> bool) -> Self {
-        let mut blotter = Self::default();
+    pub fn new((selections, orders): Loaded, seen: Seen, is_held: impl Fn(&OrderView, Ticket) -> bool) -> Self {
+        let mut blotter = Self::empty(selections);
         for order in orders {
             if is_held(&order.view, seen.ticket) {
                 blotter.queue(order, seen);
@@ -111,7 +120,7 @@ impl Blotter {
         filter: &OrderFilter,
         is_held: impl Fn(&OrderView, Ticket) -> bool,
     ) -> MarketChange {
-        let mut change = MarketChange::new(market, account);
+        let mut change = MarketChange::new(market, self.selections, account);
         let due: Vec<_> = self.unsent.extract_if(.., |_, (order, seen)| !is_held(&order.view, seen.ticket)).collect();
         let mut moves = BTreeMap::<Rung, Minor>::new();
         for (id, (order, _)) in due {

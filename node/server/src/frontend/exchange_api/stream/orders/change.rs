@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, ops::Not};
 
+use crate::frontend::exchange_api::wire::Selections;
 use serde::{Serialize, Serializer};
 use stakehold_actors::domain::{
     ordering::starting_price::{OrderType, SpTerms},
@@ -42,6 +43,8 @@ pub struct MarketChange {
     orc: BTreeMap<RunnerId, RunnerChange>,
     #[serde(skip)]
     pub is_conflated: bool,
+    #[serde(skip)]
+    selections: Selections,
 }
 
 #[derive(Default, Serialize)]
@@ -69,7 +72,7 @@ struct Matches {
 }
 
 impl MarketChange {
-    pub fn new(market: MarketId, account_id: AccountId) -> Self {
+    pub fn new(market: MarketId, selections: Selections, account_id: AccountId) -> Self {
         Self {
             id: MarketRef(market),
             account_id,
@@ -77,6 +80,7 @@ impl MarketChange {
             closed: false,
             orc: BTreeMap::new(),
             is_conflated: false,
+            selections,
         }
     }
 
@@ -110,7 +114,7 @@ impl MarketChange {
 
     fn runner(&mut self, id: RunnerId) -> &mut RunnerChange {
         self.orc.entry(id).or_insert_with(|| RunnerChange {
-            id: id.selection().0,
+            id: self.selections.id(id),
             hc: hc(id),
             ..RunnerChange::default()
         })

@@ -17,7 +17,7 @@ use stakehold_actors::{
     domain::{
         listing::catalogue::MarketState,
         ordering::order_details::OrderFacts,
-        records::Record,
+        records::{Fill, Record},
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },
 };
@@ -28,7 +28,7 @@ use tokio::{
 };
 
 use self::{
-    blotter::{Blotter, Seen},
+    blotter::{Blotter, Loaded, Seen},
     order::Order,
 };
 use super::{
@@ -80,7 +80,9 @@ struct Reload {
     market: MarketId,
     then_close: bool,
     begun: Instant,
-    orders: BoxFuture<'static, Result<Vec<Order>, Failure>>,
+    loaded: BoxFuture<'static, Result<Loaded, Failure>>,
+    /// The first record in a market, which waits for its selection ids.
+    then_apply: Option<Event>,
 }
 
 impl Orders {
@@ -115,9 +117,9 @@ impl Orders {
         Ok(orders)
     }
 
-    fn add_market(&mut self, market: MarketId, orders: Vec<Order>) {
+    fn add_market(&mut self, market: MarketId, loaded: Loaded) {
         let is_held = |order: &OrderView, ticket| self.answers.holds(self.account, order, ticket, &self.answered);
-        self.markets.insert(market, Blotter::new(orders, self.seen(cell_of(market)), is_held));
+        self.markets.insert(market, Blotter::new(loaded, self.seen(cell_of(market)), is_held));
     }
 
     async fn replay(&mut self) -> Result<(), Failure> {
@@ -135,9 +137,15 @@ impl Orders {
         Seen { after: self.applied.positions[&cell], ticket: self.answers.now() }
     }
 
-    fn apply(&mut self, &Event { cell, position, ref record }: &Event) {
+    fn apply(&mut self, event @ &Event { cell, position, ref record }: &Event) {
         self.records += 1;
         match record {
+            &(Record::Fill(Fill { market, .. }) | Record::Order { order: OrderView { market, .. }, .. })
+                if !self.markets.contains_key(&market) =>
+            {
+                self.reload =
+                    Some(Reload { then_apply: Some(event.clone()), ..self.read(market, async { Ok(Vec::new()) }) });
+            }
             Record::Fill(fill) => self.markets.entry(fill.market).or_default().note_fill(*fill),
             &Record::Order { ref order, ref refs, lapse_reason, sp, .. } => {
                 let facts = OrderFacts { refs: refs.clone(), lapse_reason, sp, ..OrderFacts::default() };
@@ -169,29 +177,40 @@ impl Orders {
         }
     }
 
+    fn read(
+        &self,
+        market: MarketId,
+        orders: impl Future<Output = Result<Vec<Order>, Failure>> + Send + 'static,
+    ) -> Reload {
+        let reader = self.reader.clone();
+        let loaded = async move { Ok((reader.selections(market).await?, orders.await?)) }.boxed();
+        Reload { market, then_close: false, begun: Instant::now(), loaded, then_apply: None }
+    }
+
     fn reload_order(&mut self, market: MarketId, order: OrderId) {
         let (reader, account) = (self.reader.clone(), self.account);
-        let orders = async move { Ok(vec![Order::from(*reader.order(account, order).await?)]) }.boxed();
-        self.reload = Some(Reload { market, then_close: false, begun: Instant::now(), orders });
+        self.reload =
+            Some(self.read(market, async move { Ok(vec![Order::from(*reader.order(account, order).await?)]) }));
     }
 
     fn reload_market(&mut self, market: MarketId, then_close: bool) {
-        let orders = load_market(self.reader.clone(), self.account, market).boxed();
-        self.reload = Some(Reload { market, then_close, begun: Instant::now(), orders });
+        self.reload =
+            Some(Reload { then_close, ..self.read(market, load_market(self.reader.clone(), self.account, market)) });
     }
 
-    fn finish_reload(&mut self, orders: Vec<Order>) {
-        let Some(Reload { market, then_close, .. }) = self.reload.take() else { return };
-        if orders.is_empty() && !self.markets.contains_key(&market) {
+    fn finish_reload(&mut self, (selections, orders): Loaded) {
+        let Some(Reload { market, then_close, then_apply, .. }) = self.reload.take() else { return };
+        if orders.is_empty() && then_apply.is_none() && !self.markets.contains_key(&market) {
             return;
         }
         self.records += orders.len();
         let seen = self.seen(cell_of(market));
-        let blotter = self.markets.entry(market).or_default();
+        let blotter = self.markets.entry(market).or_insert_with(|| Blotter::empty(selections));
         blotter.merge(orders, seen);
         if then_close {
             blotter.close(seen);
         }
+        then_apply.iter().for_each(|event| self.apply(event));
     }
 }
 
@@ -203,8 +222,8 @@ impl Source for Orders {
             check_count(self.markets.values().map(Blotter::len).sum())?;
         }
         if let Some(reload) = &mut self.reload {
-            let orders = (&mut reload.orders).await?;
-            self.finish_reload(orders);
+            let loaded = (&mut reload.loaded).await?;
+            self.finish_reload(loaded);
         } else {
             tokio::select! {
                 () = self.answered.notified() => {}
@@ -244,7 +263,7 @@ impl Source for Orders {
     }
 }
 
-async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<MarketId, Vec<Order>>, Failure> {
+async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<MarketId, Loaded>, Failure> {
     let loads = stream::iter(reader.account(account).await?.markets).map(|market| async move {
         match reader.state(market).await {
             Ok(state) if !is_settled(&state) => Ok((market, load_market(reader.clone(), account, market).await?)),
@@ -256,7 +275,9 @@ async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<Ma
     while let Some((market, orders)) = loads.try_next().await? {
         count += orders.len();
         check_count(count)?;
-        markets.extend((!orders.is_empty()).then_some((market, orders)));
+        if !orders.is_empty() {
+            markets.insert(market, (reader.selections(market).await?, orders));
+        }
     }
     Ok(markets)
 }
