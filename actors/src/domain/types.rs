@@ -514,7 +514,9 @@ impl Refusal {
             Refusal::ResultPending => "The market has a result that rests before it pays; give another if it is wrong.",
             Refusal::NamedByRule => "This market has its name and its runners from its rule; change the match's teams.",
             Refusal::MatchMoved => "The match has moved by more than three days; void it, or keep its bets.",
-            Refusal::HasOrders => "The commission can change only in a market that has no order and is not in play.",
+            Refusal::HasOrders => {
+                "Once a market has an order or is in play, its commission and its teams' sides are fixed."
+            }
             Refusal::MatchBegun => {
                 "The match has begun, so only a market in play can open; turn it in-play, or move its start."
             }

@@ -87,6 +87,9 @@ fn a_far_move_stops_the_betting_at_once_and_keeping_it_needs_a_second_person() {
     let market = rig.open_match().match_odds;
     rig.wager(market, "Ash", 1_000);
     assert_eq!(rig.waits(ANN, rig.moved_to(Some(30 * DAY))), None);
+    let outdated = rig.waits(ANN, rig.kept()).unwrap();
+    assert_eq!(rig.waits(ANN, rig.moved_to(Some(300 * DAY))), None);
+    assert_eq!(rig.decide(BOB, outdated, true), Err(Refusal::ApprovalDecided));
     let approval = rig.waits(ANN, rig.kept()).unwrap();
     assert_eq!(rig.cell().moved_matches(), 1);
     rig.decide(BOB, approval, true).unwrap();
@@ -128,4 +131,17 @@ fn only_ruled_markets_from_after_the_upgrade_have_new_selection_ids() {
         let rules = [ruled, by_hand].map(|market| rig.cell().query_admin(&AdminQuery::NewRule(market)));
         assert_eq!(rules, [expected, None].map(|rule| AdminOutcome::NewRule(Ok(rule))));
     }
+}
+
+#[test]
+fn a_team_with_bets_cannot_change_sides() {
+    let mut rig = Rig::new(NEWEST);
+    let market = rig.open_match().match_odds;
+    let named = |rig: &Rig, home: &str, away: &str| {
+        call(MatchAction::Rename { home: home.into(), away: away.into(), reference: rig.reference() })
+    };
+    rig.ok(named(&rig, "Elm", "Ash"));
+    rig.wager(market, "Ash", 1_000);
+    assert_eq!(rig.run(named(&rig, "ash", "Elm FC")), Verdict::Refused(Refusal::HasOrders));
+    rig.ok(named(&rig, "Elm FC", "Ash"));
 }

@@ -16,14 +16,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from betfair import eventually
 
-# A node speaks plain text to a loopback address. A connection to this one also stays on loopback, but needs STARTTLS.
-UNSPECIFIED = str(ipaddress.ip_address(0))
+# A node speaks plain text to an address that it knows as loopback. With this spelling of 127.0.0.1 it needs STARTTLS.
+REMOTE = "0x7f000001"
 
 
 def write_certificate(path):
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     name = x509.Name.from_rfc4514_string("CN=mail")
-    addresses = [x509.IPAddress(ipaddress.ip_address(text)) for text in ("127.0.0.1", UNSPECIFIED)]
+    addresses = [x509.IPAddress(ipaddress.ip_address("127.0.0.1")), x509.DNSName(REMOTE)]
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now - timedelta(1), now + timedelta(1))
     certificate = builder.add_extension(x509.SubjectAlternativeName(addresses), critical=False).sign(key, hashes.SHA256())
     pem = serialization.Encoding.PEM
@@ -84,7 +84,7 @@ def wait_for_count(node, name):
     eventually(check)
 
 
-@pytest.mark.parametrize("url", ["smtps://127.0.0.1", f"smtp://{UNSPECIFIED}"])
+@pytest.mark.parametrize("url", ["smtps://127.0.0.1", f"smtp://{REMOTE}"])
 def test_a_mail_outlasts_a_refused_password_and_keeps_its_id(serve_cluster, tmp_path, url):
     with site(serve_cluster, tmp_path, url, "server.pem") as (node, relay):
         register(node, "ada@example.org")
@@ -96,7 +96,7 @@ def test_a_mail_outlasts_a_refused_password_and_keeps_its_id(serve_cluster, tmp_
 
 
 def test_a_server_with_an_unknown_certificate_gets_no_password(serve_cluster, tmp_path):
-    with site(serve_cluster, tmp_path, f"smtp://{UNSPECIFIED}", "other.pem") as (node, relay):
+    with site(serve_cluster, tmp_path, f"smtp://{REMOTE}", "other.pem") as (node, relay):
         register(node, "ada@example.org")
 
         def check_refused():

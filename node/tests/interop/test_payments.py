@@ -3,7 +3,6 @@
 import base64
 import itertools
 import json
-import os
 import re
 import socket
 import subprocess
@@ -265,14 +264,14 @@ def test_the_fields_that_the_adapter_reads_are_in_the_types_of_its_api_version()
         assert fields <= set(kind.__annotations__), name
 
 
-def test_the_fake_provider_serves_a_cluster_from_init(serve_cluster, tmp_path):
-    command = [os.environ["STAKEHOLD_BIN"], "fake-provider", "--dir", tmp_path / "new", "--port", "0"]
+def test_the_fake_provider_serves_a_cluster_from_init(node, serve_cluster, tmp_path):
+    command = [node.program, "fake-provider", "--dir", tmp_path / "new", "--port", "0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={}) as fake:
         try:
             printed = itertools.islice((line.strip() for line in fake.stdout if line.startswith("STAKEHOLD_")), 2)
             settings = [line.removeprefix("STAKEHOLD_").partition("=") for line in printed]
-            with serve_cluster([[f"--{name.lower().replace('_', '-')}={value}" for name, _, value in settings]]) as node:
-                deposit = Deposit(node)
+            with serve_cluster([[f"--{name.lower().replace('_', '-')}={value}" for name, _, value in settings]]) as trial:
+                deposit = Deposit(trial)
                 httpx.post(f"{deposit.payment['checkout']}/pay")
 
                 def check_captured():

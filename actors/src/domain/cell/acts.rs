@@ -75,6 +75,11 @@ impl Cell {
             deed.detail +=
                 &format!(": {}", Scoreboard { live: Some(known.board.live.unwrap_or_default()), ..known.board });
         }
+        if let Command::Match { call, .. } = &given.command
+            && let (MatchAction::Keep { .. }, Some(known)) = (&call.action, self.matches.get(&call.event))
+        {
+            deed.detail.extend(known.start.map(|start| format!(": start {start}")));
+        }
         let is_bounded = self.format >= format::BOUNDED_ACTS;
         let pending =
             self.admin.approvals.pending().find(|pending| self.is_retry(&pending.command, &given)).map(|it| it.id);

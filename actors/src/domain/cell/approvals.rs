@@ -71,7 +71,11 @@ impl Cell {
             self.notify(ctx.stamp, account, Notice::Withdrawal(amount));
         }
         match &approval.command {
-            Command::Match { call, .. } if call.action != MatchAction::Open => self.suspend_all(ctx, call.event),
+            Command::Match { call, .. }
+                if !matches!(call.action, MatchAction::Open | MatchAction::SetCommission { .. }) =>
+            {
+                self.suspend_all(ctx, call.event)
+            }
             Command::Correct(correction) if let Fix::VoidSpan { event, .. } = correction.fix => {
                 self.suspend_all(ctx, event)
             }
@@ -186,6 +190,13 @@ impl Cell {
                     MatchAction::Abandon { .. } => before != after,
                     _ => false,
                 }
+        });
+    }
+
+    /// Its approver would keep the bets for another date than was proposed.
+    pub(super) fn expire_keeping(&mut self, now: Stamp, event: EventId) {
+        self.expire_where(now, |approval| {
+            matches!(&approval.command, Command::Match { call, .. } if call.event == event && matches!(call.action, MatchAction::Keep { .. }))
         });
     }
 

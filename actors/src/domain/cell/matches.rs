@@ -137,11 +137,15 @@ impl Cell {
         Ok(scored.filter(|_| is_new).map(|scored| scored.rule.kind))
     }
 
-    /// The match, if its teams can still change.
-    pub(super) fn renamable(&self, event: EventId) -> Result<&Match, Refusal> {
+    /// The match, if its teams can still get these names. A bet stays on its side, so a team with bets must too.
+    pub(super) fn renamable(&self, event: EventId, home: &str, away: &str) -> Result<&Match, Refusal> {
         let known = self.matches.get(&event).ok_or(Refusal::NotAMatch)?;
         let has_result = |id: &MarketId| self.market(*id).is_some_and(|market| self.known_result(market).is_some());
-        if self.markets_in(event)?.iter().any(has_result) { Err(Refusal::MarketClosed) } else { Ok(known) }
+        if self.markets_in(event)?.iter().any(has_result) {
+            return Err(Refusal::MarketClosed);
+        }
+        let changes_sides = home.eq_ignore_ascii_case(&known.away) || away.eq_ignore_ascii_case(&known.home);
+        if changes_sides && self.has_bets(event) { Err(Refusal::HasOrders) } else { Ok(known) }
     }
 
     fn rename_teams(
@@ -151,7 +155,7 @@ impl Cell {
         home: &str,
         away: &str,
     ) -> Result<(), Refusal> {
-        let known = Match { home: home.into(), away: away.into(), ..self.renamable(event)?.clone() };
+        let known = Match { home: home.into(), away: away.into(), ..self.renamable(event, home, away)?.clone() };
         let name = format!("{home} v {away}");
         for id in self.markets_in(event)?.to_vec() {
             let runners = known.scored(id).into_iter().flat_map(|scored| scored.rule.runners(home, away));

@@ -36,11 +36,15 @@ impl Cell {
         markets.filter(|market| self.known_result(market).is_none())
     }
 
+    /// Whether a market without a result has matched bets, tickets or unmatched orders.
+    pub(super) fn has_bets(&self, event: EventId) -> bool {
+        self.undecided_markets(event).any(|market| self.has_stakes(market) || market.put_up().is_positive())
+    }
+
     /// The match's move, if it has bets and gets this start.
     fn move_to(&self, event: EventId, start: Option<u64>) -> Option<Move> {
         let known = self.matches.get(&event).filter(|_| self.format >= format::MOVED_MATCHES)?;
-        let has_bets = |market: &Market| self.has_stakes(market) || market.put_up().is_positive();
-        let first = || self.undecided_markets(event).any(has_bets).then_some(Move { from: known.start, is_far: false });
+        let first = || self.has_bets(event).then_some(Move { from: known.start, is_far: false });
         let so_far = self.moves.get(&event).copied().or_else(first)?;
         Some(Move { is_far: so_far.is_far || start.is_some_and(|start| so_far.is_far_from(start)), ..so_far })
     }
@@ -54,6 +58,7 @@ impl Cell {
     pub(super) fn note_move(&mut self, ctx: &mut ApplyContext<'_>, event: EventId, start: Option<u64>) {
         let Some(moved) = self.move_to(event, start) else { return };
         Arc::make_mut(&mut self.moves).insert(event, moved);
+        self.expire_keeping(ctx.stamp, event);
         for id in Vec::from_iter(self.undecided_markets(event).filter(|_| moved.is_far).map(Market::id)) {
             // An inactive market refuses, and has no orders.
             if self.suspend(ctx, id).is_ok() {

@@ -292,8 +292,8 @@ impl Cell {
                 }
                 None => self.exposing(markets, |market| shifts_start(market, start)),
             },
-            MatchAction::Rename { .. } => {
-                (call.validate().is_ok() && self.renamable(event).is_ok() && self.is_opened_match(event))
+            MatchAction::Rename { ref home, ref away, .. } => {
+                (call.validate().is_ok() && self.renamable(event, home, away).is_ok() && self.is_opened_match(event))
                     .then_some(ALWAYS_TRADER)
             }
             // Only a new match names its event.

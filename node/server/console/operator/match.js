@@ -122,12 +122,12 @@ function openCommission({ event }, done) {
 }
 
 /** @param {Named} match @param {() => void} done */
-export const openVoid = (match, done) =>
-  confirm(match, "void", {}, h("p", "", "Every market without a result becomes void, and its stakes are returned."), done);
+export const openVoid = (match, done) => confirm(match, "void", {},
+  h("p", "", "Every market without a result becomes void, and its stakes are returned."), done);
 
 /** @param {Named} match @param {() => void} done */
-export const openKeep = (match, done) =>
-  confirm(match, "keep", {}, h("p", "", "The bets stand for the new date. The markets stay shut until you open them."), done);
+export const openKeep = (match, done) => confirm(match, "keep", {},
+  h("p", "", "The bets stand for the new date. The markets stay shut until you open them."), done);
 
 /** @param {Match} match @param {() => void} done */
 function actions(match, done) {

@@ -266,14 +266,18 @@ impl Cell {
         Verdict::Done
     }
 
-    fn follow_move(&mut self, event: EventId, markets: &[MarketId], start: Option<u64>) {
-        let undecided = Vec::from_iter(markets.iter().copied().filter(|id| !self.has_result(*id)));
-        let has_bets = undecided.iter().any(|id| {
+    fn have_bets(&self, markets: &[MarketId]) -> bool {
+        markets.iter().any(|id| {
             let market = &self.markets[id];
             market.has_matched
                 || market.stakes.iter().any(|stake| stake.margin > 0)
                 || !self.subscribers(*id).is_empty()
-        });
+        })
+    }
+
+    fn follow_move(&mut self, event: EventId, markets: &[MarketId], start: Option<u64>) {
+        let undecided = Vec::from_iter(markets.iter().copied().filter(|id| !self.has_result(*id)));
+        let has_bets = self.have_bets(&undecided);
         let Some(known) = self.matches.get_mut(&event).filter(|_| self.format >= MONEY_SAFEGUARDS) else { return };
         known.agreed = known.agreed.or(has_bets.then_some(known.start));
         known.has_moved_far |= match (known.agreed, start) {
@@ -329,6 +333,9 @@ impl Cell {
         let old = self.matches.get(&event).ok_or(Refusal::NotAMatch)?.teams.clone();
         if markets.iter().any(|id| self.has_result(*id)) {
             return Err(Refusal::MarketClosed);
+        }
+        if (home == old[1] || away == old[0]) && self.have_bets(markets) {
+            return Err(Refusal::HasOrders);
         }
         let (name, ruled) = (format!("{home} v {away}"), self.ruled_markets(event));
         for id in markets {

@@ -187,7 +187,7 @@ const ROWS: &[Row] = &[
     ("event_in_play", &[EVENT, &[TooManyApprovals]], &[APPROVAL]),
     ("postpone_event", &[EVENT, PROPOSAL, &[ReferenceReused]], &[APPROVAL]),
     ("abandon", &[EVENT, PROPOSAL, &[NotAMatch, MatchMoved, ScoreConflict, Busy, ReferenceReused]], &[HELD, APPROVAL]),
-    ("set_teams", &[EVENT, PROPOSAL, &[NotAMatch, MarketClosed, ReferenceReused]], &[APPROVAL]),
+    ("set_teams", &[EVENT, PROPOSAL, &[NotAMatch, MarketClosed, HasOrders, ReferenceReused]], &[APPROVAL]),
     ("keep_match", &[EVENT, PROPOSAL, &[ReferenceReused]], &[APPROVAL]),
     ("set_commission", &[EVENT, MARKET, PROPOSAL, &[HasOrders, ReferenceReused]], &[APPROVAL]),
     ("waiting_matches", &[], &[]),

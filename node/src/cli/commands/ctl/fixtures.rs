@@ -63,6 +63,9 @@ pub struct ImportArgs {
     /// Create a match for each row that may be another stored one, and for each coming row whose match is void.
     #[arg(long)]
     add_unpaired: bool,
+    /// Apply the file's starts and scores even where a trader or another file has changed them since.
+    #[arg(long)]
+    overwrite: bool,
     /// Leave the scores out.
     #[arg(long)]
     no_results: bool,
@@ -92,10 +95,17 @@ pub async fn run(session: &Session<'_>, command: FixturesCommand) -> Result<Outp
         shift_to: args.shift_to,
         with_results: !args.no_results,
     };
-    let season = Season::read(&read(&args.file, FILE_BYTES_MAX)?, &choices).map_err(|all| defects(&args.file, &all))?;
+    let season = Season::read(&read(&args.file, FILE_BYTES_MAX)?, &choices)
+        .map_err(|all| defect(&args.file, &all.join("; ")))?;
     let now = SystemClock::default().now_ms();
-    let opens = args.open_within_days.map(|days| (now, now + u64::from(days) * 86_400_000));
-    let run = Run { dry_run: args.dry_run, opens, adds_unpaired: args.add_unpaired, nonce: SystemEntropy.next_u64() };
+    let run = Run {
+        dry_run: args.dry_run,
+        now,
+        opens_until: now + u64::from(args.open_within_days.unwrap_or(0)) * 86_400_000,
+        overwrites: args.overwrite,
+        adds_unpaired: args.add_unpaired,
+        nonce: SystemEntropy.next_u64(),
+    };
     let bar = progress_bar().with_message(show::name(&season.competition.name));
     bar.set_length(season.match_count() as u64);
     let report = fixtures::import(&session.client, &season, run, || bar.inc(1)).await;
@@ -117,14 +127,6 @@ fn read(path: &Path, bytes_max: u64) -> Result<Vec<u8>, ClientError> {
 
 fn defect(path: &Path, why: &str) -> ClientError {
     ClientError::Setup(format!("Nothing was imported. {}: {}", path.display(), show::name(why)))
-}
-
-fn defects(path: &Path, all: &[String]) -> ClientError {
-    if let [only] = all {
-        return defect(path, only);
-    }
-    let lines = String::from_iter(all.iter().map(|why| format!("\n  {}", show::name(why))));
-    ClientError::Setup(format!("Nothing was imported. {} has {} bad rows:{lines}", path.display(), all.len()))
 }
 
 fn text(season: &Season, report: &Report) -> String {

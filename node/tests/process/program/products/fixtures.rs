@@ -48,7 +48,10 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     let refused = ctl_command(&cluster, &line("")).output().unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("line 3") && !refused.status.success());
 
-    let played = "2090-08-16,20:00,Ash,Elm,2,1,1,0\n2090-08-18,15:00,Oak,Yew,0,0,,\n";
+    let played = "2090-08-16,20:00,Ash,Elm,2,1,1,0\n2090-08-18,15:00,Oak,Yew,0,1,0,0\n";
+    let goalless = "Date,Time,HomeTeam,AwayTeam,FTHG,FTAG\n2090-08-18,15:00,Oak,Yew,0,0\n";
+    std::fs::write(&file, goalless).unwrap();
+    assert!(!ctl_command(&cluster, &line("")).output().unwrap().status.success());
     import(played, " --no-results", counts(0, 0));
     import(played, "", counts(2, 2));
     assert_eq!(market.available(1).await, DEPOSIT - 1_000);
@@ -58,6 +61,8 @@ async fn an_import_applies_each_change_once_and_keeps_what_a_trader_corrected() 
     let report = import(played, "", counts(2, 0));
     assert!(report["notes"][0]["note"].as_str().unwrap().contains("keeps its newer one"), "{report}");
     assert_eq!(market.available(1).await, DEPOSIT - 1_000);
+    import(played, " --overwrite", counts(2, 1));
+    market.operator.wait_for("accounts/1", json!({"available": DEPOSIT + 1_960})).await;
 
     market.operator.wait_for("audit", json!({"sum": 0, "problems": []})).await;
 }
@@ -132,4 +137,8 @@ async fn bets_stay_on_their_match_while_the_list_is_respelt_and_rearranged() {
     let (report, is_done) = import("League", &second, "");
     assert!(is_done && has(&report, &json!({"events": 4, "changed": 0})), "{report}");
     assert_eq!((markets[0].available(1).await, &state(2)["full_time"]), (DEPOSIT + 950 - 4_000, &Value::Null));
+
+    // A match that may have been played does not open with its round.
+    import("League", &[(1, "15:00", "Elm", "Oak", won())], "");
+    assert!(!ctl_command(&cluster, "matches open-week league").output().unwrap().status.success());
 }
