@@ -16,14 +16,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from betfair import eventually
 
-# A node speaks plain text to an address that it knows as loopback. With this spelling of 127.0.0.1 it needs STARTTLS.
-REMOTE = "0x7f000001"
+# A node speaks plain text to `localhost` and to loopback addresses, so STARTTLS needs another name for them.
+NAME = socket.gethostname()
 
 
 def write_certificate(path):
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     name = x509.Name.from_rfc4514_string("CN=mail")
-    addresses = [x509.IPAddress(ipaddress.ip_address("127.0.0.1")), x509.DNSName(REMOTE)]
+    addresses = [x509.IPAddress(ipaddress.ip_address("127.0.0.1")), x509.DNSName(NAME)]
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now - timedelta(1), now + timedelta(1))
     certificate = builder.add_extension(x509.SubjectAlternativeName(addresses), critical=False).sign(key, hashes.SHA256())
     pem = serialization.Encoding.PEM
@@ -51,14 +51,17 @@ class Relay:
 
 @contextmanager
 def site(serve_cluster, directory, url, trusted):
-    with socket.create_server(("127.0.0.1", 0)) as probe:
+    address = socket.gethostbyname(url.partition("//")[2])
+    if not ipaddress.ip_address(address).is_loopback:
+        pytest.skip("this machine's name does not lead to loopback")
+    with socket.create_server((address, 0)) as probe:
         port = probe.getsockname()[1]
     relay, tls = Relay(), ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(write_certificate(directory / "server.pem"))
     write_certificate(directory / "other.pem")
     # aiosmtpd counts only STARTTLS as TLS.
     protection = {"ssl_context": tls, "auth_require_tls": False} if "smtps" in url else {"tls_context": tls}
-    server = Controller(relay, hostname="127.0.0.1", port=port, authenticator=relay.authenticate, **protection)
+    server = Controller(relay, hostname=address, port=port, authenticator=relay.authenticate, **protection)
     (directory / "password").write_text("pä ss\r\n")
     flags = ["--mail-url", f"{url}:{port}", "--mail-from", "desk@example.org", "--mail-user", "desk"]
     flags += ["--mail-password-file", directory / "password", "--trusted-proxies", "127.0.0.1"]
@@ -84,7 +87,7 @@ def wait_for_count(node, name):
     eventually(check)
 
 
-@pytest.mark.parametrize("url", ["smtps://127.0.0.1", f"smtp://{REMOTE}"])
+@pytest.mark.parametrize("url", ["smtps://127.0.0.1", f"smtp://{NAME}"])
 def test_a_mail_outlasts_a_refused_password_and_keeps_its_id(serve_cluster, tmp_path, url):
     with site(serve_cluster, tmp_path, url, "server.pem") as (node, relay):
         register(node, "ada@example.org")
@@ -96,7 +99,7 @@ def test_a_mail_outlasts_a_refused_password_and_keeps_its_id(serve_cluster, tmp_
 
 
 def test_a_server_with_an_unknown_certificate_gets_no_password(serve_cluster, tmp_path):
-    with site(serve_cluster, tmp_path, f"smtp://{REMOTE}", "other.pem") as (node, relay):
+    with site(serve_cluster, tmp_path, f"smtp://{NAME}", "other.pem") as (node, relay):
         register(node, "ada@example.org")
 
         def check_refused():
