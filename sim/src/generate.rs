@@ -16,10 +16,7 @@ pub use profile::Profile;
 pub use scenarios::{SCENARIOS, Scenario};
 pub use workloads::rushes::Rush;
 
-use stakehold_actors::{
-    api::Request,
-    domain::{format, market::BET_DELAY_MAX_S},
-};
+use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
 use self::{
     faults::{absences, crash_loops, decay, fixed, operations, slow_reads},
@@ -92,8 +89,6 @@ pub(crate) fn plan_of(
     profile.cells = wish.cells.unwrap_or(profile.cells);
     if let Some(groups) = &mut profile.groups {
         *groups = profile.cells.min(*groups);
-        // No older program can run such a cluster.
-        profile.upgrade = Some(Upgrade::Over);
     }
     profile.clients = wish.clients.unwrap_or(profile.clients);
     let long_ms = profile.until_ms.max(LONG_DAY_MS);
@@ -183,7 +178,7 @@ pub(crate) fn plan_of(
         setup.drift = DRIFT;
     }
     setup.tuning.miniature |= setup.seldom > 0 && Rng::new(rng::of(seed, &[0x3141])).percent(profile.miniatures);
-    if setup.tuning.miniature && setup.knows >= format::FILED_WHEN_SETTLED {
+    if setup.tuning.miniature {
         steps.extend(duplicates::around_filing(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xF11E]))));
         steps.sort_by_key(|step| step.at);
     }

@@ -211,7 +211,6 @@ pub const SELDOM: &[Mark] = &[
     mark("busy.queue_full", "A command or a message is refused as if too much waited."),
     mark("actor.passivated_at_once", "Actors are put to sleep as soon as they have nothing to do."),
     mark("accounts.asked_for_few", "Each cell is asked for about half of its part of a page of accounts."),
-    mark("audit.question_not_known", "The first cell's leader makes no audit for others, like an older program."),
     mark("gateway.answer_lost", "The answer of another node is lost, and the gateway asks again."),
     mark("fund.answer_lost", "That money is on its way is not heard, and it is sent again."),
     mark("feed.image_at_once", "Whoever follows a market gets the whole book in place of the next change."),

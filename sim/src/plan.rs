@@ -59,8 +59,7 @@ pub struct Setup {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sealed: bool,
     pub cells: u16,
-    /// The number of Raft groups, in a cluster that is founded in the newest format. None: one per cell, and cells
-    /// begin in the first format.
+    /// The number of Raft groups. None: one per cell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<u16>,
     pub clients: u16,
@@ -92,7 +91,7 @@ pub struct Setup {
     pub thinned: Option<NonZeroU32>,
     /// The newest format that the program knows which all nodes run at first: see
     /// [`format`](mod@stakehold_actors::domain::format). Another is installed by [`Fault::Install`].
-    #[serde(default = "first_format", skip_serializing_if = "is_first_format")]
+    #[serde(default = "newest_format", skip_serializing_if = "is_newest_format")]
     pub knows: u16,
     /// The known mistake that the code makes in this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -105,8 +104,6 @@ pub struct Setup {
 
 /// The largest cluster. The smallest has one node; two are refused, as `stakehold init` refuses them.
 pub const NODES_MAX: u16 = 63;
-/// The newest format of the first program whose cells can share Raft groups.
-const GROUPS_FORMAT: u16 = 11;
 /// Timers are not off by more thousandths than this.
 const DRIFT_MAX: u32 = 500;
 /// The longest run, and the longest rest after it: a hundred virtual days.
@@ -144,20 +141,11 @@ impl Setup {
         if self.founders.is_some_and(|founders| !matches!(founders, 1 | 3..) || founders > *nodes) {
             return wrong("`founders` is 1, or from 3 to the number of nodes");
         }
-        if self.founders.is_some() && self.knows < GROUPS_FORMAT {
-            return wrong(&format!("with `founders`, `knows` is at least {GROUPS_FORMAT}"));
-        }
         if self.groups.is_some_and(|groups| !(1..=*cells).contains(&groups)) {
             return wrong("`groups` is from 1 to the number of cells");
         }
-        if self.groups.is_some() && self.knows < GROUPS_FORMAT {
-            return wrong(&format!("with `groups`, `knows` is at least {GROUPS_FORMAT}"));
-        }
-        if self.payments && (self.groups.is_none() || self.knows < format::PAYMENT_SAFEGUARDS) {
-            return wrong(&format!(
-                "with `payments`, there are `groups`, and `knows` is at least {}",
-                format::PAYMENT_SAFEGUARDS
-            ));
+        if self.payments && self.groups.is_none() {
+            return wrong("with `payments`, there are `groups`");
         }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");
@@ -189,8 +177,8 @@ impl Setup {
         if self.drift > DRIFT_MAX {
             return wrong(&format!("`drift` is at most {DRIFT_MAX}"));
         }
-        if !(format::FIRST..=format::NEWEST).contains(&self.knows) {
-            return wrong(&format!("`knows` is a format, from {} to {}", format::FIRST, format::NEWEST));
+        if !(format::OLDEST_SERVED..=format::NEWEST).contains(&self.knows) {
+            return wrong(&format!("`knows` is a format, from {} to {}", format::OLDEST_SERVED, format::NEWEST));
         }
         for name in self.mistake.iter().chain(&self.guards) {
             if catalogue::find(name).is_none() {
@@ -285,13 +273,13 @@ fn is_false(value: &bool) -> bool {
     !*value
 }
 
-fn first_format() -> u16 {
-    format::FIRST
+fn newest_format() -> u16 {
+    format::NEWEST
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]
-fn is_first_format(format: &u16) -> bool {
-    *format == format::FIRST
+fn is_newest_format(format: &u16) -> bool {
+    *format == format::NEWEST
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]
@@ -348,10 +336,10 @@ impl Plan {
         };
         let no_program = |step: &&Step| {
             matches!(&step.what, What::Fault(Fault::Install { format, .. })
-                if !(format::FIRST..=format::NEWEST).contains(format))
+                if !(format::OLDEST_SERVED..=format::NEWEST).contains(format))
         };
         if let Some(step) = steps.iter().find(no_program) {
-            let known = format!("formats are {} to {}", format::FIRST, format::NEWEST);
+            let known = format!("formats are {} to {}", format::OLDEST_SERVED, format::NEWEST);
             return Err(failed(number, format!("{known}, and a step installs another: {:?}", step.what)));
         }
         if let Some(step) = steps.iter().find(stranger) {
@@ -444,7 +432,7 @@ mod tests {
             (&retuned(100, (200, 500)), "no node starts"),
             (&grouped(0, format::NEWEST), "`groups` is from 1"),
             (&grouped(5, format::NEWEST), "`groups` is from 1"),
-            (&grouped(2, format::FIRST), "with `groups`"),
+            (&grouped(2, format::OLDEST_SERVED - 1), "`knows` is a format"),
             (&elastic(None), "has no `founders`"),
             (&elastic(Some(2)), "`founders` is 1"),
             (&elastic(Some(4)), "`founders` is 1"),

@@ -101,9 +101,6 @@ pub const SPORTSBOOK: u16 = 11;
 /// A market's orders, trades and verdicts are archived soon after its settlement.
 pub const FILED_WHEN_SETTLED: u16 = 11;
 
-/// Nodes keep the history and the calendar of the traffic forecast in the meta cell.
-pub const FORECAST: u16 = 11;
-
 /// Stricter rules for [payments](super::money::payments), and withdrawals that staff pay.
 pub const PAYMENT_SAFEGUARDS: u16 = 12;
 
@@ -124,9 +121,6 @@ pub const CUSTOMER_ALLOWANCES: u16 = 12;
 /// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch. The leader sets the pace
 /// of long jobs.
 pub const BOUNDED_WORK: u16 = 12;
-
-/// Every node plans towards a balanced placement, if the topology asks for it.
-pub const BALANCED_PLACEMENT: u16 = 12;
 
 /// A market can have [lines](super::trading::lines), and takes a score as its result.
 pub const LINES: u16 = 12;
@@ -185,6 +179,9 @@ pub const SELECTION_IDS: u16 = 13;
 
 /// A deposit at Stripe has a checkout only while Stripe offers one.
 pub const CHECKOUT_ENDS: u16 = 13;
+
+/// The format of the previous release. A cell in an older one replays its log, and serves only once it is raised.
+pub const OLDEST_SERVED: u16 = 12;
 
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 13;

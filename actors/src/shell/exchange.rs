@@ -309,7 +309,7 @@ impl Exchange {
             R::Meta(_) | R::Revoke { .. } | R::MetaIndex => {
                 Box::pin(self.auth.serve_meta(request)).await.map(PeerResponse::Meta)
             }
-            R::Audit { cell, audit, begin } => Box::pin(self.auditor.serve_part(cell, audit, begin)).await,
+            R::Audit { cell, audit, .. } => self.auditor.serve_part(cell, audit),
             R::WholeAudit { within_ms } => Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::from),
             R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
             R::Login(ref request) => {
@@ -458,9 +458,6 @@ impl LocalHandler for Exchange {
     ) -> Result<(Response, Details), Failure> {
         let work = pin!(async {
             let leader = &self.leaders.local.live(cell)?;
-            if leader.replica.awaits_founding_format() {
-                return Err(Failure::UNAVAILABLE);
-            }
             if let Request::AwaitCredits { account, .. } = call.request {
                 Box::pin(await_credits(&self.router, &leader.replica, account)).await?;
                 return Ok((Response::Done, Details::default()));
@@ -505,10 +502,6 @@ impl BookReader for Exchange {
                 (Response::Book(book), _) => book,
                 (other, _) => unreachable!("a book request was answered with {other:?}"),
             };
-            // Older formats have no definition. The cells change their format at about the same time.
-            if self.replicas.iter().map(|replica| replica.read(Cell::has_catalogue)).max() == Some(false) {
-                return Ok((book, None));
-            }
             // Read second, so that it is no older than the book.
             let (_, details) = route(&self.router, self, cell, &calls[1]).await?;
             Ok((book, details.market.map(|state| *state)))
@@ -645,9 +638,9 @@ impl Exchange {
         self.router.host.lagging_group().map_or(Ok(()), |group| Err(format!("the replica of {group} is catching up")))
     }
 
-    /// Whether a cell of a new cluster still has to be raised to its founding format.
-    pub(crate) fn awaits_founding_format(&self) -> bool {
-        self.replicas.iter().any(|replica| replica.awaits_founding_format())
+    /// Whether all of this node's replicas have a format in which they serve.
+    pub(crate) fn is_served(&self) -> bool {
+        self.replicas.iter().all(|replica| replica.is_served())
     }
 
     /// The merged statistics of all nodes for the last `seconds` whole seconds.

@@ -16,8 +16,7 @@ pub enum Failure {
     Api(ApiError),
     /// The attempt had no effect. Carries the leader, if known.
     NotLeader(Option<u16>),
-    /// The attempt had no effect, because the wallet's cell has no leader to fund the order. An older release cannot
-    /// decode this, treats it as `Unavailable` and retries.
+    /// The attempt had no effect, because the wallet's cell has no leader to fund the order.
     WalletDown,
 }
 

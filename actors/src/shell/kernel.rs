@@ -88,7 +88,7 @@ impl Kernel {
             }
             pause().await;
         }
-        while !self.host.replicas().all(|group| group.status().applied > 0) || self.exchange.awaits_founding_format() {
+        while !self.host.replicas().all(|group| group.status().applied > 0) || !self.exchange.is_served() {
             pause().await;
         }
     }

@@ -28,7 +28,7 @@ use super::failure::{BUSY, Failure};
 use crate::domain::{
     cell::Cell,
     command::{Command, Effect, OrderKey, Verdict},
-    format::FIRST,
+    format::OLDEST_SERVED,
     market::Market,
     matches::MatchView,
     oversight::protection::ProtectionView,
@@ -99,9 +99,9 @@ impl CellReplica {
         self.read(|cell| cell.match_view(self.clock.now_ms(), event))
     }
 
-    /// Whether the cell is new and not yet in its founding format. It serves no call until then.
-    pub fn awaits_founding_format(&self) -> bool {
-        self.read(Cell::format) == FIRST && self.group.founding_format() != Some(FIRST)
+    /// False while the cell is new, or has the format of an old release.
+    pub fn is_served(&self) -> bool {
+        self.read(Cell::format) >= OLDEST_SERVED
     }
 
     pub fn monotonic_ms(&self) -> u64 {
@@ -180,13 +180,14 @@ impl<T> LocalCells<T> {
         self.0.read().expect("the lock of the local cells is not poisoned").get(&cell).cloned()
     }
 
-    /// Like [`Self::get`], but a halted or retired replica counts as absent.
+    /// Like [`Self::get`], but a replica that is halted, retired or not yet served counts as absent.
     pub fn live(&self, cell: CellId) -> Result<Arc<T>, Failure>
     where
         T: AsRef<CellReplica>,
     {
-        let is_live = |group: &Group<ExchangeMachine>| !group.is_halted() && !group.is_retired();
-        self.get(cell).filter(|local| is_live(&T::as_ref(local).group)).ok_or(Failure::NotLeader(None))
+        let is_live =
+            |replica: &CellReplica| !replica.group.is_halted() && !replica.group.is_retired() && replica.is_served();
+        self.get(cell).filter(|local| is_live(T::as_ref(local))).ok_or(Failure::NotLeader(None))
     }
 
     /// In the order of the cells' ids.

@@ -32,7 +32,6 @@ async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {
 #[tokio::test(start_paused = true)]
 async fn cancel_all_waits_for_slow_cells() {
     let (cluster, cells) = (Cluster::start(2).await, Cells::new(2).unwrap());
-    cluster.raise().await;
     let ada = account(&cluster, 1, 100_000).await;
     let elsewhere = (1..).find(|event| cells.cell_of(kind::EVENT, *event) != cells.cell_of(kind::ACCOUNT, ada.0));
     let market = market(&cluster, elsewhere.unwrap()).await;

@@ -18,7 +18,6 @@ const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 /// Three nodes that replicate one cell with many volumes.
 async fn with_a_history() -> Cluster {
     let cluster = Cluster::start(1).await;
-    cluster.raise().await;
     let account = account(&cluster, 7, 1).await;
     for n in (0..).take_while(|_| (1..=3).any(|node| volumes(&cluster, node).len() < VOLUMES)) {
         let deposit = Request::Deposit { account, amount: Minor(1), reference: reference(&format!("d{n}")) };

@@ -1,9 +1,6 @@
 //! Orders in a bet delay: the capacity that they use, and what invalidates them.
 
-use std::{
-    sync::atomic::{AtomicBool, Ordering},
-    time::Duration,
-};
+use std::time::Duration;
 
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
@@ -94,7 +91,6 @@ async fn an_expired_attempt_does_not_fail_its_retry() {
 #[tokio::test(start_paused = true)]
 async fn cancel_all_reaches_orders_in_a_bet_delay() {
     let cluster = Cluster::start(4).await;
-    cluster.raise().await;
     for (event, armed) in [(1, false), (2, true), (3, false), (4, true)] {
         let ada = account(&cluster, 80 + event, 10_000).await;
         let market = market(&cluster, event).await;
@@ -117,37 +113,10 @@ async fn cancel_all_reaches_orders_in_a_bet_delay() {
     assert_audit_is_zero(&cluster).await;
 }
 
-/// The simulator cannot cover this: its older releases differ only in their formats.
-#[tokio::test(start_paused = true)]
-async fn a_retry_omits_the_arrival_time_for_an_older_leader() {
-    let mut cluster = Cluster::start(1).await;
-    let (account, market) = (account(&cluster, 90, 10_000).await, market(&cluster, 1).await);
-    cluster.found().await;
-    let leader = cluster.leader(CellId(0)).expect("it has made a market");
-    cluster.crash(leader).await;
-    let (_, older) = cluster.boot_host(leader).await;
-    let was_asked = AtomicBool::new(false);
-    older.serve(move |_, question, replier| {
-        // Raw encoding: request variant 0 is a call, and the response is a failure (5) with an API error (0).
-        let error = match question[0] {
-            0 if was_asked.swap(true, Ordering::Relaxed) => ApiError::Refused(Refusal::MarketClosed),
-            0 => ApiError::Unknown,
-            _ => ApiError::Invalid("this node does not know that question".into()),
-        };
-        replier.reply(&postcard::to_vec(&(5u8, 0u8, error)).unwrap());
-    });
-    let mut leadership = older.cell(CellId(0)).unwrap().on_leadership();
-    timeout(Duration::from_secs(60), leadership.wait_for(|lead| lead.leading)).await.expect("handed back").unwrap();
-    let bet =
-        Request::Place { account, market, reference: reference("r"), orders: vec![order(1, Side::Back, 300, 200)] };
-    assert_eq!(cluster.call(leader % 3 + 1, bet).await, Err(ApiError::Refused(Refusal::MarketClosed)));
-}
-
 /// The cancel-all and the next order reach the market's cell by different paths.
 #[tokio::test(start_paused = true)]
 async fn an_order_placed_after_cancel_all_is_accepted() {
     let cluster = Cluster::start(4).await;
-    cluster.raise().await;
     let ada = account(&cluster, 91, 1_000_000).await;
     for event in 0..8 {
         let market = market(&cluster, event + 1).await;
@@ -165,7 +134,6 @@ async fn an_order_placed_after_cancel_all_is_accepted() {
 #[tokio::test(start_paused = true)]
 async fn a_firm_delay_is_served_once_and_outlasts_a_cancel_and_its_leader() {
     let mut cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let (market, ada, ben) =
         (market(&cluster, 1).await, account(&cluster, 15, 10_000).await, account(&cluster, 16, 10_000).await);
     let rules = DelayRules { firm: true, fill_or_kill: true };

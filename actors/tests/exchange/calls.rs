@@ -15,7 +15,6 @@ const SYNC: Duration = Duration::from_millis(20);
 
 async fn start(groups: u16) -> Cluster {
     let cluster = Cluster::grouped(3, CELLS, Some(groups)).await;
-    cluster.raise().await;
     let is_settled = || cluster.host(1).placement().iter().all(|(cell, at)| cluster.leader(*cell) == Some(at[0].0));
     until(&cluster, 60, "the preferred leaders lead", async || is_settled().then_some(())).await;
     (1..=3).for_each(|node| cluster.disk(node).set_faults(Faults { sync_delay: (SYNC, SYNC), ..Faults::default() }));

@@ -18,7 +18,6 @@ const ORDERS: usize = 200;
 async fn busy_batches(wallet_beside_market: bool) -> usize {
     let cells = if wallet_beside_market { 1 } else { 2 };
     let cluster = Cluster::start(cells).await;
-    cluster.raise().await;
     let market = market(&cluster, 1).await;
     let is_beside = |id: &u64| market.cell() == Some(Cells::new(cells).unwrap().cell_of(kind::ACCOUNT, *id).0);
     let ada = account(&cluster, (17..99).find(|id| is_beside(id) == wallet_beside_market).unwrap(), 10_000_000).await;

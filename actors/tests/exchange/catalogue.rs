@@ -19,7 +19,7 @@ async fn detailed(cluster: &Cluster, request: Request) -> (Response, Details) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn new_writes_need_the_format_and_lists_merge_all_cells() {
+async fn lists_merge_all_cells() {
     let cluster = Cluster::start(4).await;
     let put = |name| Request::PutEvent { event: Event::named(EventId(8), name).into(), reference: reference("e") };
     let mut markets = Vec::new();
@@ -27,9 +27,6 @@ async fn new_writes_need_the_format_and_lists_merge_all_cells() {
         markets.push(market(&cluster, event).await);
     }
     markets.sort();
-    assert!(cluster.call(1, put("e")).await.unwrap_err().to_string().contains("needs format 11"));
-    assert_eq!(detailed(&cluster, Request::GetMarket { market: markets[0] }).await.1, Details::default());
-    cluster.raise().await;
     assert_eq!(cluster.call(1, put(" ")).await, Err(ApiError::Invalid("`name` must not be blank.".into())));
     let get = Request::GetEvent { event: EventId(8) };
     assert_eq!(cluster.call(1, get.clone()).await, Err(ApiError::Refused(Refusal::UnknownEvent)));
@@ -51,7 +48,6 @@ async fn new_writes_need_the_format_and_lists_merge_all_cells() {
 #[tokio::test(start_paused = true)]
 async fn cleared_orders_are_private_and_the_same_after_finalising_and_a_restart() {
     let mut cluster = Cluster::start(4).await;
-    cluster.raise().await;
     let (layer, account) = (account(&cluster, 11, 1_000_000).await, account(&cluster, 12, 1_000_000).await);
     let markets @ [_, market] = [market(&cluster, 1).await, market(&cluster, 2).await];
     let refs = OrderRefs { order_ref: Some(reference("mine")), strategy_ref: Some(reference("plan")) };

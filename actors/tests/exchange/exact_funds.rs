@@ -5,7 +5,6 @@ use super::*;
 #[tokio::test(start_paused = true)]
 async fn concurrent_batches_are_funded_only_for_their_worst_cases() {
     let cluster = Cluster::start(4).await;
-    cluster.raise().await;
     let account = account(&cluster, 1, 6 * 1_000).await;
     let mut calls = Vec::new();
     for event in 1..=6 {
@@ -30,7 +29,6 @@ async fn concurrent_batches_are_funded_only_for_their_worst_cases() {
 #[tokio::test(start_paused = true)]
 async fn a_forecast_does_not_rely_on_money_that_a_better_price_releases() {
     let cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let (backer, market) = (account(&cluster, 1, 100).await, market(&cluster, 1).await);
     place(&cluster, 1, backer, market, "offer", order(1, Side::Back, 200, 100)).await.outcome.expect("it rests");
     let account = account(&cluster, 2, 100_000).await;

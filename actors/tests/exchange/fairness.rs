@@ -16,9 +16,7 @@ use tokio::time::{Instant, sleep};
 use crate::exchange::{account, assert_audit_is_zero, market, order, reference, support::Cluster};
 
 async fn limited(limits: Limits) -> Cluster {
-    let cluster = Cluster::limited(3, 4, None, limits).await;
-    cluster.raise().await;
-    cluster
+    Cluster::limited(3, 4, None, limits).await
 }
 
 async fn product(cluster: &Cluster, runners: u64, cross_matching: bool) -> MarketId {
@@ -154,7 +152,6 @@ async fn an_account_with_many_resting_orders_can_only_repeat_and_cancel() {
 #[tokio::test(start_paused = true)]
 async fn an_account_with_many_resting_orders_in_a_cell_can_place_only_a_few_in_each_market() {
     let cluster = Cluster::limited(3, 1, None, Limits { resting_orders: 20, ..Limits::default() }).await;
-    cluster.raise().await;
     let markets = [market(&cluster, 1).await, market(&cluster, 2).await, market(&cluster, 3).await];
     let ada = account(&cluster, 1, 100_000).await;
     let backs = async |n: usize, name, count| {

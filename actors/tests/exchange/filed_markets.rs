@@ -93,7 +93,6 @@ fn reads_and_cancels(account: AccountId, market: MarketId, order: OrderId) -> Ve
 #[tokio::test(start_paused = true)]
 async fn retries_reused_references_and_reads_are_answered_from_the_disk() {
     let mut cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let (one, two) = (account(&cluster, 1, 100_000).await, account(&cluster, 2, 100_000).await);
     let (market, mut resting) = (market(&cluster, 1).await, Vec::new());
     for n in 0..60 {
@@ -132,7 +131,6 @@ async fn retries_reused_references_and_reads_are_answered_from_the_disk() {
 #[tokio::test(start_paused = true)]
 async fn a_call_that_is_in_flight_while_its_market_is_filed_keeps_its_accepted_order() {
     let cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let (account, market) = (account(&cluster, 1, 1_000).await, market(&cluster, 1).await);
     let bet = order(1, Side::Back, 300, 200);
     let accepted = place(&cluster, 1, account, market, "a", bet.clone()).await.outcome.unwrap();

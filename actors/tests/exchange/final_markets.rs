@@ -34,7 +34,6 @@ async fn is_listed(cluster: &Cluster, market: MarketId) -> bool {
 #[tokio::test(start_paused = true)]
 async fn a_market_is_final_after_a_month_and_its_orders_are_found_on_the_disk() {
     let cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let accounts = [account(&cluster, 1, 1_000_000).await, account(&cluster, 2, 1_000_000).await];
     let [one, two] = accounts;
     let market = market(&cluster, 1).await;

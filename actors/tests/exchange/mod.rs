@@ -13,6 +13,7 @@ mod fairness;
 mod filed_markets;
 mod final_markets;
 mod leaders;
+mod old_peers;
 mod outages;
 mod products;
 mod statements;
@@ -238,7 +239,6 @@ async fn the_orders_of_a_call_are_carried_out_in_its_order() {
 #[tokio::test(start_paused = true)]
 async fn the_orders_of_a_call_need_no_more_money_than_one_after_the_other() {
     let cluster = Cluster::start(4).await;
-    cluster.raise().await;
     for event in 1..=4 {
         let market = market(&cluster, event).await;
         // Whatever wins, laying all three loses 3,000 at the most, less the stakes on the two others.
@@ -480,7 +480,6 @@ async fn timed(cluster: &Cluster, node: u16, request: Request) -> (Result<Respon
 #[tokio::test(start_paused = true)]
 async fn without_a_quorum_calls_wait_for_an_election_and_then_no_longer() {
     let mut cluster = Cluster::start(4).await;
-    cluster.raise().await;
     let mut accounts = Vec::new();
     for number in 71..79 {
         accounts.push(account(&cluster, number, 100).await);

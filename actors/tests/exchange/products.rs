@@ -26,7 +26,6 @@ const REPEAT: Result<Response, ApiError> = Err(ApiError::Refused(Refusal::Refere
 /// A market with both products, in play with a delay of two seconds, and an account with 10,000.
 async fn in_play() -> (Cluster, MarketId, AccountId) {
     let cluster = Cluster::start(4).await;
-    cluster.raise().await;
     let mut options = MarketOptions::default();
     (options.catalogue.flags.cross_matching, options.catalogue.flags.starting_price) = (true, true);
     let definition = MarketDefinition::win(EventId(1), "Match", (1..=2).map(|id| (id, id.to_string())));

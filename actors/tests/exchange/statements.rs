@@ -34,7 +34,6 @@ fn lines(numbers: std::ops::RangeInclusive<u64>) -> Vec<(u64, Minor)> {
 #[tokio::test(start_paused = true)]
 async fn statements_are_complete_on_every_node_and_survive_corruption() {
     let mut cluster = Cluster::start(2).await;
-    cluster.raise().await;
     let account = AccountId(7);
     cluster.call(1, Request::CreateAccount { account, name: "Ada".into() }).await.expect("created");
     for n in 1..=LINES {

@@ -12,13 +12,13 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use stakehold_actors::{
     api::{ApiError, Call, Details, Principal, Request, Response},
-    domain::{archive::statement::Filing, cell::Cell, command::Command, format},
+    domain::{archive::statement::Filing, cell::Cell, format},
     shell::{Exchange, Limits},
 };
 use stakehold_raft::{
     CellId, Cells, Host, HostConfig, NodeId,
     disk::MemDisk,
-    meta::{Founding, Member, Meta, MetaCommand, MetaOr, WithMeta},
+    meta::{Founding, Member, Meta, MetaCommand, WithMeta},
     seam::{Class, Clock, Entropy, Fate, Inbound, Transport, World},
 };
 use tokio::{sync::mpsc, time::Instant};
@@ -139,7 +139,9 @@ struct Node {
 pub struct Cluster {
     board: Arc<Switchboard>,
     clock: Arc<TokioClock>,
-    config: HostConfig,
+    /// For the nodes that boot from now on.
+    pub config: HostConfig,
+    pub fate: Arc<dyn Fate>,
     disks: BTreeMap<NodeId, MemDisk>,
     nodes: BTreeMap<NodeId, Node>,
     boots: u64,
@@ -168,7 +170,7 @@ impl Cluster {
         let mut config = HostConfig::new(Cells::new(cells).unwrap(), (1..=nodes).map(NodeId));
         config.groups = groups;
         config.extra = vec![CellId::META];
-        config.format = format::NEWEST;
+        (config.oldest_format, config.format) = (format::OLDEST_SERVED, format::NEWEST);
         config.snapshot_every = 50;
         config.keep_log = 100;
         config.segment_bytes = 1 << 20;
@@ -177,6 +179,7 @@ impl Cluster {
             board: Arc::default(),
             clock: Arc::new(TokioClock(Instant::now())),
             config,
+            fate: Arc::new(PanicOnExit),
             disks: (1..=nodes).map(|n| (NodeId(n), MemDisk::new(u64::from(n)))).collect(),
             nodes: BTreeMap::new(),
             boots: 0,
@@ -205,7 +208,7 @@ impl Cluster {
             entropy: Arc::new(Seeded(AtomicU64::new(u64::from(node.0) << 32 | self.boots))),
             disk: Arc::new(self.disks[&node].boot()),
             net: Arc::new(Port(node, self.board.clone())),
-            fate: Arc::new(PanicOnExit),
+            fate: self.fate.clone(),
         };
         let cells = self.config.cells;
         let make = move |cell| match cell {
@@ -229,17 +232,6 @@ impl Cluster {
             placement: self.config.placement(),
         };
         self.exchange(1).change_meta(MetaCommand::Found(founding)).await.expect("recorded");
-    }
-
-    /// Raises every cell to the newest format, without waiting for the automatic upgrade.
-    pub async fn raise(&self) {
-        for cell in self.config.cells.all() {
-            let raise = async || {
-                let group = self.nodes[&NodeId(self.leader(cell)?)].host.cell(cell)?;
-                group.propose(MetaOr::Cell(Command::Raise { format: format::NEWEST })).ok()?.await.ok()
-            };
-            crate::exchange::until(self, 60, "a cell is raised", raise).await;
-        }
     }
 
     /// Kills the node and discards its unsynced writes.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use stakehold_actors::api::{ApiError, Principal::Operator};
 use stakehold_raft::{CellId, disk::Faults};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::exchange::{support::Cluster, until};
 
@@ -103,25 +103,6 @@ async fn a_lease_outlasts_an_election() {
         sleep(LEASE / 100).await;
         assert!((1..=3).all(|node| node == leader || cluster.exchange(node).has_token_lease()));
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_leader_that_predates_leases_grants_one_to_connected_followers() {
-    let (mut cluster, leader) = with_two_tokens(3).await;
-    cluster.found().await;
-    cluster.crash(leader).await;
-    let (_, older) = cluster.boot_host(leader).await;
-    // The exact response of such a release: a failure (5) with an API error (0).
-    let not_known = (5u8, 0u8, ApiError::Invalid("this node does not know that question".into()));
-    older.serve(move |_, _, replier| replier.reply(&postcard::to_vec(&not_known).unwrap()));
-    let meta = older.cell(CellId::META).unwrap();
-    timeout(LEASE * 12, meta.on_leadership().wait_for(|lead| lead.leading)).await.expect("it is handed back").unwrap();
-    let (near, far) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    cluster.cut_link(leader, far);
-    cluster.cut_link(near, far);
-    sleep(LEASE * 2).await;
-    assert!(meta.is_leader());
-    assert_eq!([near, far].map(|node| cluster.exchange(node).has_token_lease()), [true, false]);
 }
 
 #[tokio::test(start_paused = true)]

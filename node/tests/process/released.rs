@@ -140,6 +140,17 @@ async fn a_cluster_of_4272bcd_that_took_bets_in_format_1_opens() {
 }
 
 #[tokio::test]
+async fn two_of_three_nodes_raise_old_data_and_serve_it() {
+    let (home, expected) = unpack("4272bcd-format-1");
+    let mut site = Site::open(home, 3, expected["token"].as_str().unwrap());
+    [1, 2].into_iter().for_each(|node| site.launch(node));
+    site.until_ready(1).await;
+    check_reads(&site.api(1), &expected).await;
+    let raised = format!("stakehold_format{{cell=\"c0\"}} {}\n", format::OLDEST_SERVED);
+    assert!(metrics::of(&site.api(1).url).await.contains(&raised));
+}
+
+#[tokio::test]
 async fn a_node_of_41ca57af_opens() {
     check_that_the_operator_must_choose(check_cluster("41ca57af", 1).await, false).await;
 }

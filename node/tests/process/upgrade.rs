@@ -35,13 +35,13 @@ fn formats(cluster: &Cluster, node: usize) -> Vec<String> {
     of_cells.filter_map(|line| Some(line.rsplit_once(' ')?.1.to_owned())).collect()
 }
 
-/// Creates an account whose name is too long for the first format, retrying until there is a verdict.
-async fn create_long_name(cluster: &Cluster) -> Result<(), Refusal> {
+/// Retries until there is a verdict.
+async fn create_account(cluster: &Cluster) -> Result<(), Refusal> {
     let known = cluster.target();
     let started = Instant::now();
     for node in known.nodes.iter().cycle() {
         let client = Client::http(&Target { http: node.http.clone(), ..known.clone() }).expect("a valid address");
-        let request = Request::CreateAccount { account: AccountId(1), name: "é".repeat(100) };
+        let request = Request::CreateAccount { account: AccountId(1), name: "Ada".into() };
         match timeout(Duration::from_secs(5), client.call(request)).await {
             Ok(Ok(Response::Account(_))) => return Ok(()),
             Ok(Err(ClientError::Api(ApiError::Refused(refusal)))) => return Err(refusal),
@@ -60,14 +60,14 @@ async fn restart(cluster: &mut Cluster, node: usize) {
 
 #[tokio::test]
 async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
-    let started = Cluster::start_with_cells(program(), 3, Some(2), &[("FORMAT", "1")]).await;
+    let started = Cluster::start_with_cells(program(), 3, Some(2), &[("FORMAT", "12")]).await;
     let mut cluster = started.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(create_long_name(&cluster).await, Err(Refusal::InvalidDefinition));
+    assert_eq!(create_account(&cluster).await, Ok(()));
 
     let newest = format::NEWEST.to_string();
     cluster.set("FORMAT", &newest);
     for node in 0..3 {
-        assert_eq!(formats(&cluster, 2 - node), ["1", "1"], "not before all nodes know another");
+        assert_eq!(formats(&cluster, 2 - node), ["12", "12"], "not before all nodes know another");
         restart(&mut cluster, node).await;
     }
     for node in 0..3 {
@@ -77,14 +77,15 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
             sleep(POLL).await;
         }
     }
-    assert_eq!(create_long_name(&cluster).await, Ok(()));
+    assert_eq!(create_account(&cluster).await, Ok(()));
 
-    cluster.set("FORMAT", "1");
+    cluster.set("FORMAT", "12");
     assert!(cluster.stop(0).await, "it drains");
     cluster.launch(0).expect("it can be started");
     let log = cluster.nodes()[0].log().to_owned();
     let started = Instant::now();
-    while !fs::read_to_string(&log).is_ok_and(|log| log.contains("knows formats up to 1: run the newer program here")) {
+    while !fs::read_to_string(&log).is_ok_and(|log| log.contains("knows formats up to 12: run the newer program here"))
+    {
         assert!(started.elapsed() < LIVENESS, "node 1 does not say that its program is too old");
         sleep(POLL).await;
     }
@@ -92,13 +93,13 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
     cluster.set("FORMAT", &newest);
     cluster.launch(0).expect("it can be started");
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!((formats(&cluster, 0), create_long_name(&cluster).await), (vec![newest; 2], Ok(())));
+    assert_eq!((formats(&cluster, 0), create_account(&cluster).await), (vec![newest; 2], Ok(())));
 }
 
 #[tokio::test]
 async fn a_new_cluster_has_its_format_as_soon_as_it_is_ready() {
     for (nodes, settings, format) in
-        [(1, &[][..], format::NEWEST), (3, &[], format::NEWEST), (3, &[("FORMAT", "10")], 10)]
+        [(1, &[][..], format::NEWEST), (3, &[], format::NEWEST), (3, &[("FORMAT", "12")], 12)]
     {
         let cluster = Cluster::start_with_cells(program(), nodes, Some(2), settings).await.unwrap();
         for node in 0..nodes {

@@ -19,7 +19,6 @@ use crate::ids::NodeId;
 #[derive(Debug)]
 pub(crate) struct Leases {
     own: Duration,
-    /// Only the leases that differ from `own`.
     others: Mutex<BTreeMap<NodeId, Duration>>,
 }
 
@@ -32,16 +31,9 @@ impl Leases {
         self.others.lock().expect("no code that holds this lock panics")
     }
 
-    /// Records a peer's lease. An older version reports none and is assumed to match this node. Returns true if the
-    /// lease has changed and differs from this node's.
-    pub fn learn(&self, peer: NodeId, lease: Option<Duration>) -> bool {
-        match lease.filter(|lease| *lease != self.own) {
-            Some(lease) => self.others().insert(peer, lease) != Some(lease),
-            None => {
-                self.others().remove(&peer);
-                false
-            }
-        }
+    /// Records a peer's lease. Returns true if it has changed and differs from this node's.
+    pub fn learn(&self, peer: NodeId, lease: Duration) -> bool {
+        self.others().insert(peer, lease) != Some(lease) && lease != self.own
     }
 
     /// The peer's lease, if it is longer than this node's.
@@ -58,12 +50,11 @@ mod tests {
     fn a_peer_is_waited_for_longer_only_while_it_says_so() {
         let (peer, ms) = (NodeId(2), Duration::from_millis);
         let leases = Leases::new(ms(500));
-        let says = |lease: Option<u64>| (leases.learn(peer, lease.map(ms)), leases.longer(peer));
-        assert_eq!(says(Some(500)), (false, None));
-        assert_eq!(says(Some(5_000)), (true, Some(ms(5_000))));
-        assert_eq!(says(Some(5_000)), (false, Some(ms(5_000))), "it is told once");
+        let says = |lease| (leases.learn(peer, ms(lease)), leases.longer(peer));
+        assert_eq!(says(500), (false, None));
+        assert_eq!(says(5_000), (true, Some(ms(5_000))));
+        assert_eq!(says(5_000), (false, Some(ms(5_000))), "it is told once");
         assert_eq!(leases.longer(NodeId(3)), None);
-        assert_eq!(says(None), (false, None), "it was started again with an older program");
-        assert_eq!(says(Some(200)), (true, None));
+        assert_eq!(says(200), (true, None));
     }
 }

@@ -97,8 +97,8 @@ impl Batcher {
         let stale = stale_after(config);
         let clocks = Clocks::new(!view.voting.is_empty(), stale);
         let rounds = if config.grouping().count() == 1 { LINGER_ROUNDS / 2 } else { LINGER_ROUNDS };
-        let formats = Formats::new(config.format, view.storage.iter().copied(), stale);
-        if config.found && config.found_in_newest_format {
+        let formats = Formats::new(config.oldest_format..=config.format, view.storage.iter().copied(), stale);
+        if config.found {
             formats.found_in_newest();
         }
         Self::with(world.clock.clone(), clocks, entropy.next_u64(), formats, rounds)
@@ -288,7 +288,7 @@ pub(super) mod tests {
             Arc::new(FrozenClock),
             Clocks::new(false, MIN_STALE_AFTER),
             1,
-            Formats::new(1, [].into_iter(), MIN_STALE_AFTER),
+            Formats::new(1..=1, [].into_iter(), MIN_STALE_AFTER),
             LINGER_ROUNDS,
         );
         assert_eq!(batcher.linger(1_000), Duration::ZERO, "nothing is known of rounds yet");
@@ -310,7 +310,7 @@ pub(super) mod tests {
             Arc::new(FrozenClock),
             Clocks::new(false, MIN_STALE_AFTER),
             1,
-            Formats::new(1, [].into_iter(), MIN_STALE_AFTER),
+            Formats::new(1..=1, [].into_iter(), MIN_STALE_AFTER),
             LINGER_ROUNDS,
         );
         let mut gathering = std::pin::pin!(batcher.gather());

@@ -111,8 +111,8 @@ impl<M: Machine> Group<M> {
         self.raft.batcher.formats.agreed()
     }
 
-    /// The format that a cell of a new cluster gets before it serves, once that is known. The first format on a node
-    /// that is not founding.
+    /// The format that a cell below [`HostConfig::oldest_format`](super::HostConfig::oldest_format) gets before it
+    /// serves, once that is known.
     pub fn founding_format(&self) -> Option<u16> {
         self.raft.batcher.formats.founding()
     }

@@ -52,17 +52,13 @@ pub struct ClusterConfig {
     /// Used until the node has saved a newer one. A founder starts with [`HostConfig::topology`], to which it may add
     /// addresses and zones. Another node starts with the answer to its join.
     pub topology: Topology,
-    /// Nothing changes until every founder supports this [format](super::formats).
-    pub first_format: u16,
-    /// [`Change::Rebalance`] is refused until every storage node supports this format.
-    pub balanced_format: u16,
     /// See [`NodeReport::can_sign`].
     pub can_sign: bool,
 }
 
 impl ClusterConfig {
-    pub fn new(topology: Topology, first_format: u16) -> Self {
-        Self { topology, first_format, balanced_format: first_format, can_sign: false }
+    pub fn new(topology: Topology) -> Self {
+        Self { topology, can_sign: false }
     }
 }
 
@@ -187,14 +183,7 @@ impl<M: Machine> Cluster<M> {
                 _ => timer::sleep(RETRY_PAUSE).await,
             }
         }
-        Err(match self.host.topology().version {
-            0 => RefusalKind::Conflict.because(format!(
-                "Members cannot change until every founder has run format {} at the same time; upgrade and start them \
-                 all, and remove `format` from their configuration.",
-                self.config.first_format
-            )),
-            _ => RefusalKind::Unavailable.because("The meta cell has no leader that answers; try again."),
-        })
+        Err(RefusalKind::Unavailable.because("The meta cell has no leader that answers; try again."))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -119,7 +119,7 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         for group in &pinning {
             let cell = CellId(*group);
             if let Some(engine) = local.can_compact(cell) {
-                if host.config.stagger_snapshots && !urgent && engine.needs_snapshot() {
+                if !urgent && engine.needs_snapshot() {
                     staggered.push(engine);
                 } else {
                     engine.compact(urgent).await;

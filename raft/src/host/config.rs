@@ -34,9 +34,8 @@ pub struct HostConfig {
     /// The newest cell format that this build supports. It is reported to peers, so that no cell uses a format that
     /// some node cannot read. The machine defines what each format means.
     pub format: u16,
-    /// Whether a founder raises new cells to [`format`](Self::format) before they serve. Otherwise they start in the
-    /// first format and are raised as in an upgrade.
-    pub found_in_newest_format: bool,
+    /// The oldest format in which a cell serves. A peer that does not know it is refused.
+    pub oldest_format: u16,
     /// Whether entries that a cell cannot purge may be rewritten at the end of the log. Older versions refuse a log
     /// with such records. If disabled, the log grows for as long as any cell is stalled.
     pub carry_forward: bool,
@@ -71,10 +70,6 @@ pub struct HostConfig {
     /// apply starts behind the last entry submitted for applying. Only installing a peer's snapshot purges further,
     /// whatever this value is.
     pub keep_log: u64,
-    /// Whether compaction takes one snapshot at a time, and nodes take turns, unless the log must shrink urgently.
-    pub stagger_snapshots: bool,
-    /// Whether a lingering round starts early to share a sync with a peer's entries.
-    pub share_rounds: bool,
     /// Maximum number of rounds (log entries) in flight per group.
     pub max_in_flight: usize,
     /// Number of queued items needed to start a round while another is in flight. An entry's fixed cost is about that
@@ -115,7 +110,7 @@ impl HostConfig {
             balanced: false,
             found: true,
             format: super::formats::FIRST,
-            found_in_newest_format: false,
+            oldest_format: super::formats::FIRST,
             carry_forward: true,
             identity: [0; 32],
             keys: Keyring::default(),
@@ -128,8 +123,6 @@ impl HostConfig {
             election: (Duration::from_millis(250), Duration::from_millis(500)),
             snapshot_every: 50_000,
             keep_log: 10_000,
-            stagger_snapshots: true,
-            share_rounds: true,
             max_in_flight: 4,
             gather: 32,
             max_queue: 8_192,

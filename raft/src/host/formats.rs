@@ -2,24 +2,31 @@
 //!
 //! Clusters are upgraded node by node. Each node reports its newest format in replies to time requests, and a cell is
 //! raised to a format only once every replica can read it. Formats are opaque numbers here.
+//!
+//! A cell below the oldest format that this build serves is new, or holds the data of an old release. It serves nothing
+//! until it is raised, so that raise waits only for a majority of the nodes.
 
 use std::{
     collections::BTreeMap,
+    ops::RangeInclusive,
     sync::{Mutex, MutexGuard},
     time::Duration,
 };
 
 use tokio::time::Instant;
 
-use crate::{ids::NodeId, reached};
+use super::Host;
+use crate::{ids::NodeId, machine::Machine, reached};
 
-/// The format that every version supports, assumed for a peer that reports none.
+/// The format of a new cell, assumed for a peer that reports none.
 pub const FIRST: u16 = 1;
 
 #[derive(Debug)]
 pub(crate) struct Formats {
     /// The newest format that this build supports.
     own: u16,
+    /// The oldest in which it serves.
+    oldest: u16,
     /// How long a peer's report stays fresh.
     stale: Duration,
     known: Mutex<Known>,
@@ -31,14 +38,15 @@ struct Known {
     peers: BTreeMap<NodeId, Option<(u16, Instant)>>,
     /// The newest format that all nodes support, and when that last changed.
     common: (u16, Instant),
-    /// On a founder, the oldest format that it or any peer has ever reported. [`FIRST`] on other nodes.
+    /// On a founder, the oldest served format that it or any peer has ever reported. On other nodes, the oldest served.
     founding: u16,
 }
 
 impl Formats {
-    pub fn new(own: u16, peers: impl Iterator<Item = NodeId>, stale: Duration) -> Self {
-        let peers = peers.map(|peer| (peer, None)).collect();
-        Self { own, stale, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()), founding: FIRST }) }
+    pub fn new(served: RangeInclusive<u16>, peers: impl Iterator<Item = NodeId>, stale: Duration) -> Self {
+        let ((oldest, own), peers) = (served.into_inner(), peers.map(|peer| (peer, None)).collect());
+        let known = Known { peers, common: (FIRST, Instant::now()), founding: oldest };
+        Self { own, oldest, stale, known: Mutex::new(known) }
     }
 
     /// Makes this node found cells in the newest format that it and all reporting peers support.
@@ -46,12 +54,26 @@ impl Formats {
         self.known().founding = self.own;
     }
 
-    /// The format for new cells; `None` until a majority has reported. Waiting for every node would leave a cluster
-    /// that starts with one node missing in the first format.
+    /// The format in which a cell begins to serve. `None` until a majority has reported, and beside an outdated peer.
     pub fn founding(&self) -> Option<u16> {
+        let has_outdated = self.outdated().is_some();
         let known = self.known();
-        let (heard, nodes) = (known.peers.values().flatten().count() + 1, known.peers.len() + 1);
-        (known.founding == FIRST || 2 * heard > nodes).then_some(known.founding)
+        let heard = known.peers.values().flatten().filter(|(format, _)| *format >= self.oldest).count() + 1;
+        let is_known = known.founding == FIRST || 2 * heard > known.peers.len() + 1;
+        (is_known && !has_outdated).then_some(known.founding)
+    }
+
+    /// Names a running peer that does not know the oldest served format, and the remedy.
+    pub fn outdated(&self) -> Option<String> {
+        let (known, oldest) = (self.known(), self.oldest);
+        let is_outdated = |(format, at): &(u16, Instant)| *format < oldest && at.elapsed() < self.stale;
+        let (peer, (format, _)) =
+            known.peers.iter().find_map(|(peer, report)| Some((peer, report.filter(is_outdated)?)))?;
+        Some(format!(
+            "{peer} runs format {format}, and this program runs only beside format {oldest} or newer: stop all nodes, \
+             remove `format` from their configuration and start them with this program, or first upgrade them one by \
+             one to the release of format {oldest}"
+        ))
     }
 
     pub fn own(&self) -> u16 {
@@ -69,10 +91,15 @@ impl Formats {
     }
 
     pub fn learn(&self, peer: NodeId, format: u16) {
+        let is_news = format < self.oldest && self.outdated().is_none();
         let mut known = self.known();
         // A reply may arrive after its sender was removed.
         known.peers.entry(peer).and_modify(|report| *report = Some((format, Instant::now())));
-        known.founding = known.founding.min(format);
+        known.founding = known.founding.min(format).max(self.oldest);
+        drop(known);
+        if is_news && let Some(refusal) = self.outdated() {
+            tracing::error!("{refusal}");
+        }
     }
 
     /// Recomputes the common format. Must be called more often than reports become stale.
@@ -98,6 +125,15 @@ impl Formats {
     }
 }
 
+impl<M: Machine> Host<M> {
+    /// For a node with a cell below the oldest served format, to which the old program can therefore still return.
+    pub fn end_beside_outdated_peer(&self) {
+        if let Some(refusal) = self.batcher.formats.outdated() {
+            self.world.fate.end(&refusal);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{super::health::clocks::MIN_STALE_AFTER, *};
@@ -114,7 +150,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_format_is_agreed_once_all_nodes_have_reported_it_for_a_while() {
-        let formats = Formats::new(2, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
+        let formats = Formats::new(FIRST..=2, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
         pass(&formats, 20, &[(2, 2)]).await;
         assert_eq!(formats.agreed(), FIRST, "nothing is known of node 3");
         pass(&formats, 20, &[(2, 2), (3, 1)]).await;
@@ -131,7 +167,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_founder_takes_the_oldest_format_that_it_has_heard_from_a_majority() {
-        let formats = Formats::new(5, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
+        let formats = Formats::new(FIRST..=5, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
         assert_eq!(formats.founding(), Some(FIRST), "not a founder");
         formats.found_in_newest();
         assert_eq!(formats.founding(), None);
@@ -142,8 +178,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn old_data_is_raised_by_a_majority_once_no_outdated_peer_runs() {
+        let formats = Formats::new(4..=5, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
+        pass(&formats, 1, &[(3, 3)]).await;
+        assert!(
+            formats.outdated().unwrap().starts_with("n3 runs format 3, and this program runs only beside format 4")
+        );
+        pass(&formats, 7, &[]).await;
+        assert_eq!((formats.outdated(), formats.founding()), (None, None), "its report is no vote");
+        pass(&formats, 1, &[(2, 5), (3, 3)]).await;
+        assert_eq!(formats.founding(), None, "it runs again");
+        pass(&formats, 7, &[(2, 5)]).await;
+        assert_eq!(formats.founding(), Some(4));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_node_without_peers_agrees_with_itself() {
-        let formats = Formats::new(2, [].into_iter(), MIN_STALE_AFTER);
+        let formats = Formats::new(FIRST..=2, [].into_iter(), MIN_STALE_AFTER);
         pass(&formats, 8, &[]).await;
         assert_eq!(formats.agreed(), 2);
     }

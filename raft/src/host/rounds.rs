@@ -14,7 +14,7 @@ use crate::{machine::Machine, timer};
 impl<M: Machine> Host<M> {
     /// Called when a peer's entries arrive. They cost this node a sync and a packet, which lingering rounds can share.
     pub(super) fn join_round(&self) {
-        if self.config.share_rounds && self.batcher.join_round() {
+        if self.batcher.join_round() {
             self.wal.expect_more();
         }
     }

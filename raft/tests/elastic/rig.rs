@@ -67,7 +67,7 @@ impl Rig {
         let make = |cell| {
             if cell == CellId::META { WithMeta::Meta(Meta::default()) } else { WithMeta::Cell(Tally::default()) }
         };
-        let config = ClusterConfig::new(self.first_topologies[&node].clone(), 1);
+        let config = ClusterConfig::new(self.first_topologies[&node].clone());
         let started = Cluster::start(self.base.world(node), self.base.config.clone(), config, make).await;
         let (cluster, inbound) = started.expect("it starts");
         self.base.board.plug(node, inbound);

@@ -20,7 +20,6 @@ use stakehold_actors::{
     domain::{
         archive::statement::Filing,
         cell::Cell,
-        format::CATALOGUE,
         types::{AccountId, MarketId},
     },
     shell::{
@@ -289,7 +288,7 @@ impl SimNode {
             let started = match topology {
                 None => Kernel::start(world, config, limits, cell).await,
                 Some(topology) => {
-                    let configs = (config, ClusterConfig::new(topology, CATALOGUE));
+                    let configs = (config, ClusterConfig::new(topology));
                     Kernel::start_elastic(world, configs, limits, cell).await.map(|(kernel, cluster, inbound)| {
                         *lock(&starting.cluster) = Some(cluster);
                         (kernel, inbound)

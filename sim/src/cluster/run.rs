@@ -229,10 +229,7 @@ impl Run {
         let config = HostConfig {
             extra: vec![CellId::META],
             groups: setup.groups,
-            found_in_newest_format: setup.groups.is_some(),
-            // Both change the schedule, on which recorded seeds and plans depend.
-            share_rounds: setup.groups.is_some(),
-            stagger_snapshots: setup.groups.is_some(),
+            oldest_format: stakehold_actors::domain::format::OLDEST_SERVED,
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
             // Oracles take the placement from here, and that depends on how many replicas there are.

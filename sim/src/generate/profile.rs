@@ -183,7 +183,7 @@ impl Profile {
             disk: self.disk,
             tuning: self.tuning,
             seldom: self.seldom,
-            knows: Upgrade::NotYet.knows(),
+            knows: Upgrade::Over.knows(),
             slow_followers: self.slow_followers,
             drift: 0,
             hang_ups: 0,

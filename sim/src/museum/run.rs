@@ -14,11 +14,10 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 66] = [
+const PLANS: [&str; 64] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
-    include_str!("../../corpus/audit-under-an-older-leader-is-a-new-one.plan"),
     include_str!("../../corpus/bet-delay-is-not-served-in-vain.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-all-ends-an-order-that-the-last-leader-had.plan"),
@@ -43,7 +42,6 @@ const PLANS: [&str; 66] = [
     include_str!("../../corpus/hand-over-waits-for-the-backlog.plan"),
     include_str!("../../corpus/heartbeats-do-not-wait-behind-a-backlog.plan"),
     include_str!("../../corpus/idle-node-learns-that-its-disk-is-quick-again.plan"),
-    include_str!("../../corpus/ladder-meets-a-wallet-that-is-not-raised-yet.plan"),
     include_str!("../../corpus/ladder-on-both-sides-is-placed-in-time.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
@@ -234,7 +232,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
     profile.tuning.calls_per_cell = 512;
     profile.tuning.max_queue = 1_024;
     // Every exhibit is about something else.
-    (profile.extremes, profile.tokens, profile.upgrade) = (0, 0, Some(Upgrade::NotYet));
+    (profile.extremes, profile.tokens, profile.upgrade) = (0, 0, Some(Upgrade::Over));
     profile.faults.clear();
     for need in needs {
         let faults: &[Kind] = match need {
@@ -290,7 +288,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::Snapshots => (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20),
             Need::SmallPieces => (profile.tuning.snapshot_chunk, profile.seldom) = (1 << 10, 20),
             Need::LongStatements => {
-                (profile.upgrade, profile.accounts, profile.rate) = (Some(Upgrade::Over), 4, 160);
+                (profile.accounts, profile.rate) = (4, 160);
                 (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20);
             }
             Need::SmallSegments => {

@@ -14,7 +14,7 @@ use crate::domain::{
 
 impl Cell {
     /// The smallest [`Fund`] amount that this cell accepts. A format upgrade never raises it.
-    pub fn least_funding(&self) -> Minor {
+    fn least_funding(&self) -> Minor {
         if self.format >= format::FUNDING_OF_NOTHING { Minor::ZERO } else { Minor(1) }
     }
 

@@ -4,16 +4,15 @@
 //! A cell remembers only a few audits, so concurrent audits would evict each other. The leader of the first cell
 //! therefore coordinates them, one at a time, and all callers that arrive during one audit share the next.
 
-mod legacy;
 mod totals;
 
 use std::{
     pin::pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use futures::future::{BoxFuture, FutureExt, Shared, WeakShared};
-use stakehold_raft::{CellId, NodeId, reached, seldom, timer};
+use stakehold_raft::{CellId, NodeId, reached, timer};
 
 use self::totals::add_up;
 use super::{
@@ -37,7 +36,7 @@ use crate::{
 const FIRST: CellId = CellId(0);
 /// Limit on one audit, whatever its callers' deadlines.
 const TIMEOUT_MAX_MS: u64 = 60_000;
-/// Low bits of an audit number: the node that ran a [`legacy`] audit, or zero.
+/// Stored audit numbers can have a node in these low bits.
 const NODE_BITS: u32 = 12;
 
 type Audited = (Response, Details);
@@ -51,13 +50,11 @@ pub struct Auditor {
     next: Mutex<Option<WeakShared<AuditFuture>>>,
     /// Held by the running audit.
     running: tokio::sync::Mutex<()>,
-    /// Lower bound of the next [`legacy`] audit's number, without the node bits.
-    legacy_number: AtomicU64,
 }
 
 impl Auditor {
     pub fn new(router: Arc<Router>, replicas: LocalCells) -> Self {
-        Self { router, replicas, next: Mutex::default(), running: Default::default(), legacy_number: AtomicU64::new(0) }
+        Self { router, replicas, next: Mutex::default(), running: Default::default() }
     }
 
     fn next(&self) -> MutexGuard<'_, Option<WeakShared<AuditFuture>>> {
@@ -78,8 +75,6 @@ impl Auditor {
             match response {
                 Ok(PeerResponse::Response(audit)) => return Ok((audit, Details::default())),
                 Ok(PeerResponse::Detailed(audit, details)) => return Ok((audit, details)),
-                // The coordinator runs an older release.
-                Err(Failure::Api(ApiError::Invalid(_))) => return self.legacy_audit(good_until).await,
                 other => self.before_retry(FIRST, leader, other.err(), good_until).await?,
             }
         }
@@ -87,9 +82,6 @@ impl Auditor {
 
     /// As the first cell's leader, joins or starts an audit that begins after this call.
     pub async fn coordinate(self: &Arc<Self>, within_ms: u64) -> Result<Audited, Failure> {
-        if seldom!("audit.question_not_known") {
-            return Err(Failure::unsupported_request());
-        }
         self.led_replica(FIRST)?;
         self.router.with_deadline(self.router.now_ms() + within_ms.min(TIMEOUT_MAX_MS), pin!(self.next_audit())).await
     }
@@ -110,36 +102,32 @@ impl Auditor {
         replica.read_barrier().await?;
         let number = next_number(replica.read(Cell::last_audit));
         replica.propose(Command::Marker { audit: number }).await?;
-        let audit = self.collect(number, false, self.router.now_ms() + TIMEOUT_MAX_MS).await;
+        let audit = self.collect(number, self.router.now_ms() + TIMEOUT_MAX_MS).await;
         // Not `Unavailable`, which would make the caller doubt this cell's leader for another cell's outage.
         audit.map_err(|_| ApiError::Unknown.into())
     }
 
-    async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Audited, ApiError> {
-        let parts = self.router.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
+    async fn collect(&self, audit: u64, good_until: u64) -> Result<Audited, ApiError> {
+        let parts = self.router.cells.all().map(|cell| self.part(cell, audit, good_until));
         let (parts, cross, house): (Vec<_>, Vec<i128>, Vec<HouseTotals>) =
             futures::future::try_join_all(parts).await?.into_iter().collect();
         let details = Details { cross: cross.iter().sum(), sportsbook: house.into_iter().sum(), ..Details::default() };
         Ok((Response::Audit(Box::new(add_up(&parts))), details))
     }
 
-    /// Polls one cell for its part until all markers have arrived there. `begin` starts the audit in that cell.
-    /// Also returns its income from cross-matching and its sportsbook.
+    /// Polls one cell for its part until all markers have arrived there. Also returns its income from cross-matching and
+    /// its sportsbook.
     async fn part(
         &self,
         cell: CellId,
         audit: u64,
-        mut begin: bool,
         good_until: u64,
     ) -> Result<(AuditPart, i128, HouseTotals), ApiError> {
         loop {
             let leader = self.router.host.leader_of(cell);
             let response = match leader {
-                Some(node) if node == self.router.world.node => {
-                    let here = pin!(self.serve_part(cell, audit, begin));
-                    self.router.with_deadline(good_until, here).await
-                }
-                _ => self.request_at(cell, leader, &PeerRequest::Audit { cell, audit, begin }, good_until).await,
+                Some(node) if node == self.router.world.node => self.serve_part(cell, audit),
+                _ => self.request_at(cell, leader, &PeerRequest::Audit { cell, audit, begin: false }, good_until).await,
             };
             match response {
                 Ok(PeerResponse::Audit(Some(part))) => return Ok((part, 0, HouseTotals::default())),
@@ -149,7 +137,6 @@ impl Auditor {
             if self.is_overtaken(audit) {
                 return Err(ApiError::Unavailable);
             }
-            begin &= response.is_err();
             self.before_retry(cell, leader, response.err(), good_until).await?;
         }
     }
@@ -204,11 +191,8 @@ impl Auditor {
         Ok(replica)
     }
 
-    pub async fn serve_part(&self, cell: CellId, audit: u64, begin: bool) -> Result<PeerResponse, Failure> {
+    pub fn serve_part(&self, cell: CellId, audit: u64) -> Result<PeerResponse, Failure> {
         let replica = self.led_replica(cell)?;
-        if begin {
-            replica.propose(Command::Marker { audit }).await?;
-        }
         Ok(match replica.read(|cell| (cell.audit(audit), cell.cross_income_at(audit), cell.house_totals_at(audit))) {
             (Some(part), cross, house) if cross != 0 || house != HouseTotals::default() => {
                 PeerResponse::AuditWith(part, cross, house)

@@ -26,7 +26,7 @@ use super::{
     failure::Failure,
     replica::ExchangeMachine,
     router::{
-        POLL_PAUSE, RETRY_PAUSE, Router,
+        RETRY_PAUSE, Router,
         budget::RetryBudget,
         rpc::{PeerRequest, PeerResponse},
     },
@@ -78,10 +78,6 @@ impl Auth {
             // Seeing the new token is not enough: a retry may have recorded it again after a revocation.
             while self.catch_up_with_meta(good_until).await.is_none() {
                 timer::sleep(RETRY_PAUSE).await;
-            }
-            // It can still be missing only under a leader of an older release.
-            while self.principal(&token_hash).is_none() && self.principal(&by).is_some() {
-                timer::sleep(POLL_PAUSE).await;
             }
             self.principal(&by).is_some()
         };
@@ -240,13 +236,8 @@ impl Auth {
             return self.serve_meta(&PeerRequest::MetaIndex).await.ok().map(|_| ());
         }
         let response = pin!(self.router.request(leader, &PeerRequest::MetaIndex, good_until));
-        let index = match self.router.while_leading(CellId::META, leader, response).await {
-            Ok(PeerResponse::Meta(index)) => index,
-            // During an upgrade, contact with a leader of an older release has to suffice.
-            Err(failure) if failure == Failure::unsupported_request() => {
-                return self.knows_tokens().then_some(());
-            }
-            _ => return None,
+        let Ok(PeerResponse::Meta(index)) = self.router.while_leading(CellId::META, leader, response).await else {
+            return None;
         };
         while meta.status().applied < index {
             timer::sleep(RETRY_PAUSE).await;

@@ -8,7 +8,7 @@ use tokio::{sync::broadcast, time::Instant};
 use super::{BookReader, CellFeed, Feeds, STALE_AFTER, hub::Update, relay::Relay};
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::{format, listing::catalogue::MarketState, types::MarketId},
+    domain::{listing::catalogue::MarketState, types::MarketId},
     shell::{
         replica::CellReplica,
         router::{RETRY_PAUSE, Router},
@@ -113,7 +113,7 @@ impl MarketFeed {
         }
     }
 
-    /// The definition that came with the last item. From format 11 on, every image has one, which may be newer than its
+    /// The definition that came with the last item. Every image has one, which may be newer than its
     /// book, and so has each delta that raised the market's version.
     pub fn definition(&self) -> Option<Arc<MarketState>> {
         self.definition.clone()
@@ -157,11 +157,7 @@ impl MarketFeed {
         let (book, definition) = match &self.source {
             Source::Local(feed) => {
                 let book = self.local_book(&feed.replica, good_until).await?;
-                (
-                    book,
-                    feed.replica
-                        .read(|cell| cell.market_state(self.market).filter(|_| cell.format() >= format::CATALOGUE)),
-                )
+                (book, feed.replica.read(|cell| cell.market_state(self.market)))
             }
             Source::Relayed(relay) => {
                 relay.started().await?;

@@ -105,9 +105,6 @@ impl LogAccess<'_> {
             false => Ok(()),
         };
         check_lead()?;
-        if replica.awaits_founding_format() {
-            return Err(Failure::UNAVAILABLE);
-        }
         let handler = self.0.log_handler.get().ok_or(Failure::UNKNOWN)?;
         let response = handler.handle(cell, request.to_vec()).await.ok_or(Failure::UNKNOWN)?;
         // A leader that was deposed meanwhile has waited in vain for its checkpoint.

@@ -74,7 +74,6 @@ impl Journals {
         let at_leader = retry::at_leader(&self.router, cell, AtLeader { journals: self, cell, read, deadline }).await;
         match (at_leader, local, read) {
             (Ok(outcome), ..) => outcome,
-            (Err(failure), ..) if failure == Failure::unsupported_request() => Err(JournalError::NotUpgraded),
             // A stale position is an earlier one, so the reader misses nothing.
             (Err(_), Some(replica), JournalRead::Start | JournalRead::End) => {
                 self.read_replica(replica, read).await.or(Err(JournalError::Unavailable))
@@ -97,9 +96,6 @@ impl Journals {
             return Ok(outcome);
         }
         replica.read_barrier().await?;
-        if replica.awaits_founding_format() {
-            return Err(Failure::UNAVAILABLE);
-        }
         Ok(self.read_replica(replica, read).await)
     }
 

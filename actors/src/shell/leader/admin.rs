@@ -12,7 +12,6 @@ use super::{
 use crate::{
     domain::{
         command::{Command, Verdict},
-        format::ADMIN,
         oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Attributed},
         types::{AccountId, Refusal},
     },
@@ -25,7 +24,6 @@ use crate::{
 /// The key of the wallet actor that proposes commands without an account. No account has this number.
 pub const COMMON_ACTOR: AccountId = AccountId(0);
 
-/// A cell of an older format has neither a policy nor a record of acts, so it takes no command from staff.
 pub async fn attribute(
     leaders: &Leaders,
     leader: &CellLeader,
@@ -33,12 +31,6 @@ pub async fn attribute(
     reason: &str,
     command: Command,
 ) -> Result<Command, Failure> {
-    if matches!(actor, Actor::Staff(_)) {
-        formats::require(&leader.replica, ADMIN, "A change by staff").await?;
-    }
-    if formats::current(&leader.replica, ADMIN).await? < ADMIN {
-        return Ok(command);
-    }
     if matches!(actor, Actor::Staff(_)) && !matches!(command, Command::Admin(_)) {
         count_elsewhere(leaders, leader, actor, &command).await?;
     }
@@ -111,7 +103,6 @@ impl Direct for AdminRequest {
     }
 
     async fn execute(&self, leaders: &Leaders, leader: &CellLeader) -> Result<AdminOutcome, Failure> {
-        formats::require(&leader.replica, ADMIN, "This call").await?;
         let command = match self {
             Self::Read(_, query) => {
                 if let AdminQuery::Preview(correction) = query {

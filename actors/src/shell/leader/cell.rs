@@ -3,13 +3,7 @@
 //! It outlives a term. When the node is deposed, its actors finish the orders that they have accepted, so a hand-over
 //! does not restart a bet delay. Those orders keep their permits if the node is elected again.
 
-use std::{
-    slice,
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicBool, Ordering},
-    },
-};
+use std::sync::{Arc, Mutex};
 
 use stakehold_raft::{reached, seldom};
 use tokio::sync::{Notify, oneshot};
@@ -19,7 +13,7 @@ use super::{
     admission::{AdmissionControl, Permit, Priority},
     arrival::ArrivalOrder,
     command::CommandMessage,
-    decisions, formats, lock,
+    decisions, lock,
     market::{MarketActor, MarketMessage},
     orphans::Orphans,
     rejected_fundings::RejectedFundings,
@@ -54,8 +48,6 @@ pub struct CellLeader {
     pub may_have_steps: Notify,
     wallet_arrivals: Mutex<ArrivalOrder>,
     orphans: Arc<Orphans>,
-    /// Whether decisions are passed on by entry instead of one by one. Changes only between entries.
-    combines_decisions: AtomicBool,
 }
 
 impl CellLeader {
@@ -81,7 +73,6 @@ impl CellLeader {
             may_have_steps: Notify::new(),
             wallet_arrivals: Mutex::default(),
             orphans,
-            combines_decisions: AtomicBool::new(false),
         }
     }
 
@@ -166,18 +157,10 @@ impl CellLeader {
 }
 
 impl EffectObserver for CellLeader {
-    fn effect(&self, effect: &Effect) {
-        if !self.combines_decisions.load(Ordering::Relaxed) {
-            decisions::notify(&self.markets, slice::from_ref(effect));
-        }
-    }
+    fn effect(&self, _: &Effect) {}
 
     fn entry_applied(&self, _index: u64, effects: &[Effect]) {
-        if self.combines_decisions.load(Ordering::Relaxed) {
-            decisions::notify(&self.markets, effects);
-        } else {
-            self.combines_decisions.store(formats::combines_orders(&self.replica), Ordering::Relaxed);
-        }
+        decisions::notify(&self.markets, effects);
     }
 
     fn skipped_to(&self, _applied: u64) {

@@ -1,13 +1,12 @@
 //! The deadline of a call on its leader, which the bet delay extends.
 
-use std::{pin::Pin, sync::Arc, time::Duration};
+use std::{pin::Pin, time::Duration};
 
 use stakehold_raft::{CellId, timer};
 
-use super::{Leaders, cell::CellLeader};
+use super::Leaders;
 use crate::{
     api::Call,
-    domain::{cell::Cell, format::BOUNDED_WORK},
     shell::{bet_delay, failure::Failure, router::call::RESPONSE_GRACE_MS},
 };
 
@@ -31,9 +30,7 @@ pub async fn enforce<T>(
         return Err(Failure::UNAVAILABLE);
     }
     if let Ok(result) = timer::timeout(Duration::from_millis(left_ms), work.as_mut()).await {
-        // A gateway of an older release could not decode the time.
-        let knows = |leader: Arc<CellLeader>| leader.replica.read(Cell::format) >= BOUNDED_WORK;
-        if delay_ms > 0 && leaders.local.get(cell).is_some_and(knows) {
+        if delay_ms > 0 {
             bet_delay::note(delay_ms.min(leaders.router.now_ms().saturating_sub(now)));
         }
         return result;

@@ -7,15 +7,12 @@ use stakehold_raft::{CellId, NodeId, machine::Stamp, seldom};
 use tokio::task::coop::unconstrained;
 
 use super::{
-    Leaders, admission::Priority, cell::CellLeader, funding_batch::FundingBatch, lock, orphans::VERDICT_GRACE_MS,
+    Leaders, admission::Priority, funding_batch::FundingBatch, lock, orphans::VERDICT_GRACE_MS,
     rejected_fundings::first_funding_of,
 };
 use crate::{
     api::{ApiError, RequestId},
-    domain::{
-        cell::Cell,
-        command::{Command, Fund, OrderKey, Verdict},
-    },
+    domain::command::{Command, Fund, OrderKey, Verdict},
     shell::{
         failure::Failure,
         router::{
@@ -84,7 +81,7 @@ pub async fn serve_all(
         return Ok(unconstrained(join_all(funds.iter().map(|fund| serve(leaders, cell, fund, request_id)))).await);
     };
     let _span = Span::start("commit", cell);
-    let commands = funds.iter().map(|fund| command(leader, fund)).zip(permits);
+    let commands = funds.iter().map(|fund| Command::Fund(fund.clone())).zip(permits);
     let verdicts = leader.ask_wallet(first.instruction.account(), commands);
     let mut results = Vec::with_capacity(funds.len());
     for (fund, verdict) in funds.iter().zip(verdicts) {
@@ -105,14 +102,8 @@ pub async fn serve(leaders: &Leaders, cell: CellId, fund: &Fund, request_id: u64
     // The disk may have filled while the funding was queued.
     leaders.check_disk_space()?;
     let _span = Span::start("commit", cell);
-    let verdict = leader.ask_wallet(fund.instruction.account(), [(command(leader, fund), permit)]).remove(0);
+    let verdict = leader.ask_wallet(fund.instruction.account(), [(Command::Fund(fund.clone()), permit)]).remove(0);
     verdict.await.map(|verdict| log_commit(&verdict, cell, fund, request_id))
-}
-
-fn command(leader: &CellLeader, fund: &Fund) -> Command {
-    // Older formats refuse a funding of zero, and the market's cell may have been raised first. Any excess returns.
-    let amount = if fund.amount.is_positive() { fund.amount } else { leader.replica.read(Cell::least_funding) };
-    Command::Fund(Fund { amount, ..fund.clone() })
 }
 
 fn log_commit(verdict: &Verdict, cell: CellId, fund: &Fund, request_id: u64) {

@@ -13,7 +13,6 @@ use crate::{
     api::ApiError,
     domain::{
         command::{Command, Verdict},
-        format::LOGINS,
         oversight::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
@@ -51,8 +50,9 @@ impl Direct for LoginRequest {
         let replica = &leader.replica;
         match self {
             Self::Change(command) => {
-                let needed = if let LoginAction::Person(action) = &command.action { action.format() } else { LOGINS };
-                formats::require(replica, needed, "A login").await?;
+                if let LoginAction::Person(action) = &command.action {
+                    formats::require(replica, action.format(), "This call").await?;
+                }
                 let actor = if let Holder::Account(account) = command.holder { account } else { COMMON_ACTOR };
                 match leader.wallet_command(actor, Command::Login(command.clone())).await? {
                     Verdict::Login(outcome) => Ok(outcome),

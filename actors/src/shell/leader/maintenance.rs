@@ -21,7 +21,10 @@ use crate::{
         },
         types::{AccountId, MarketId},
     },
-    shell::replica::{CellReplica, ExchangeHost, RaftProposal, hold::Hold},
+    shell::{
+        replica::{CellReplica, ExchangeHost, RaftProposal, hold::Hold},
+        router::POLL_PAUSE,
+    },
 };
 
 const FINALISE_EVERY_TICKS: u64 = 10;
@@ -35,6 +38,14 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
     let replica = &leader.replica;
     let interval = Duration::from_millis(leader.limits.idle_ms.max(10));
     let mut raising = None;
+    while !replica.is_served() {
+        match host.upgrade() {
+            Some(host) => host.end_beside_outdated_peer(),
+            None => return,
+        }
+        raising = raise_format(&leader, raising);
+        timer::sleep(POLL_PAUSE).await;
+    }
     for tick in 1_u64.. {
         leader.sweep();
         if replica.group.is_leader() && replica.read(Cell::has_steps) {
@@ -80,15 +91,17 @@ fn raise_format(leader: &CellLeader, pending: Option<RaftProposal>) -> Option<Ra
     {
         return Some(raising);
     }
-    let founding = replica.group.founding_format().filter(|_| replica.awaits_founding_format());
     let highest = if leader.settings.is_awaited() { CLUSTER_SETTINGS - 1 } else { u16::MAX };
-    let format = founding.unwrap_or_else(|| replica.group.agreed_format().min(highest));
+    let format = match replica.is_served() {
+        true => replica.group.agreed_format().min(highest),
+        false => replica.group.founding_format()?,
+    };
     if !replica.group.is_leader() || replica.read(Cell::format) >= format {
         return None;
     }
     // A rejected proposal is repeated on the next tick.
     let raising = replica.group.propose(MetaOr::Cell(Command::Raise { format })).ok()?;
-    tracing::info!(cell = %replica.id, format, "all nodes know a newer format: the cell is to be raised to it");
+    tracing::info!(cell = %replica.id, format, "the cell is to be raised to a newer format");
     Some(raising)
 }
 

@@ -14,7 +14,6 @@ use super::{
     actor::Entity,
     admission::Permit,
     command::CommandMessage,
-    formats,
     funding_batch::FundingBatch,
     in_flight::{Decision, InFlightOrder, InFlightOrders, OrderResult, OrderVerdict},
     order::{CallContext, OrderTask},
@@ -151,9 +150,7 @@ impl MarketActor {
     /// After a bet delay, orders retry rejected fundings. They stay in sequence only if each rejection is reported at
     /// once, whereas a combined response waits for the commit of the other fundings.
     fn funds_together(&self, orders: &[AdmittedOrder]) -> bool {
-        orders.len() > 1
-            && formats::combines_orders(&self.replica)
-            && self.replica.bet_delay_ms(orders[0].instruction.market()) == 0
+        orders.len() > 1 && self.replica.bet_delay_ms(orders[0].instruction.market()) == 0
     }
 
     /// Whether another call has the reference of these replacements. They are then refused together, because those

@@ -23,9 +23,8 @@ use super::{
 use crate::{
     api::{ApiError, RequestId},
     domain::{
-        cell::{Cell, views::Needed},
+        cell::views::Needed,
         command::{Action, Admission, Command, Fund, Instruction, OrderKey, Verdict},
-        format,
         market::{Forecast, Market},
         money::wallet::MAX_BALANCE,
         ordering::delay::LATENESS_MS_MAX,
@@ -207,9 +206,7 @@ impl OrderTask {
             *forecast = None;
         }
         self.replica.read(|cell| {
-            // In older formats, an order left short by a wrong forecast could be refused for money that the others
-            // held.
-            let market = cell.market(order.market).filter(|_| cell.format() >= format::WALLET_TELLS_ITS_MEANS)?;
+            let market = cell.market(order.market)?;
             forecast.get_or_insert_with(|| Forecast::begin(market, order.account)).add(market, order, cell.format())
         })
     }
@@ -217,9 +214,7 @@ impl OrderTask {
     /// Whether an order that needs no money follows its predecessors through the wallet's cell. If it waited for them,
     /// so would all later orders, and a batch that quotes both sides would take a commit or two per order.
     fn via_wallet(&self) -> bool {
-        self.key.index >= DIRECT_ORDERS
-            && !self.sequencer.is_next()
-            && self.replica.read(Cell::format) >= format::FUNDING_OF_NOTHING
+        self.key.index >= DIRECT_ORDERS && !self.sequencer.is_next()
     }
 
     /// The pause before another attempt, if the order makes one. A client's retry would wait out the bet delay again,

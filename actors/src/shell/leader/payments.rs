@@ -8,14 +8,13 @@ use super::{
     Leaders, admin,
     cell::CellLeader,
     direct::{Direct, Repeat},
-    formats, staff_payouts, verdicts,
+    staff_payouts, verdicts,
 };
 use crate::{
     api::{ApiError, Principal, Response, payments::PaymentRequest},
     domain::{
         cell::Cell,
         command::Command,
-        format::{PAYMENT_SAFEGUARDS, PAYMENTS},
         money::payments::{
             Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider, StaffStep,
             StaffTerms,
@@ -40,7 +39,6 @@ pub async fn serve(
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
     let replica = &leader.replica;
-    formats::require(replica, PAYMENTS, "A payment").await?;
     let commit = async |command: PaymentCommand| {
         let (account, mut command) = (command.account(), Command::Payment(Box::new(command)));
         if let Some(reason) = reason {
@@ -65,7 +63,6 @@ pub async fn serve(
             replica.read(|cell| cell.payment(account, payment))
         }
         PaymentRequest::ByStaff { account, payment, step } => {
-            formats::require(replica, PAYMENT_SAFEGUARDS, "A withdrawal that staff pay").await?;
             let is_claim = matches!(step, StaffStep::Claim(_));
             commit(PaymentCommand::ByStaff { account, payment, actor: principal.actor(), step }).await?;
             let view = replica.read(|cell| cell.payment(account, payment));
@@ -89,8 +86,7 @@ async fn begin(
     reference: Reference,
 ) -> Result<PaymentCommand, Failure> {
     let rules = leader.settings.rules()?;
-    let has_handling =
-        flow == Flow::Withdrawal && formats::current(&leader.replica, PAYMENT_SAFEGUARDS).await? >= PAYMENT_SAFEGUARDS;
+    let has_handling = flow == Flow::Withdrawal;
     let handling = Handling { approve_unplayed: rules.approve_unplayed, ..Handling::default() };
     let provider =
         rules.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
@@ -177,17 +173,10 @@ impl Direct for PaymentCommand {
 
     async fn execute(&self, _: &Leaders, leader: &CellLeader) -> Result<PaymentView, Failure> {
         let replica = &leader.replica;
-        formats::require(replica, PAYMENTS, "A payment").await?;
         // Most polls and reconciliations bring nothing new, and need no entry in the log.
         let (id, is_known) = match self {
             Self::Observe(id, seen) => (*id, replica.read(|cell| cell.has_observed(*id, seen))),
-            Self::Send(id) | Self::Abandon(id) | Self::Missing(id) => (*id, false),
-            Self::Revise { id, .. } => {
-                formats::require(replica, PAYMENT_SAFEGUARDS, "A refund that has failed").await?;
-                (*id, false)
-            }
-            Self::Adopt(id, _) => {
-                formats::require(replica, PAYMENT_SAFEGUARDS, "A payment that a restore has lost").await?;
+            Self::Send(id) | Self::Abandon(id) | Self::Missing(id) | Self::Revise { id, .. } | Self::Adopt(id, _) => {
                 (*id, false)
             }
             Self::Begin(_) | Self::BeginWith(..) | Self::Review { .. } | Self::ByStaff { .. } => {

@@ -21,11 +21,11 @@ use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         command::{Command, Instruction, Verdict},
-        format::{CATALOGUE, LINES, MARKET_SAFEGUARDS, RESULTS_REST},
+        format::RESULTS_REST,
         listing::options::MarketOptions,
         matches::MatchAction,
         ordering::{batch::Batch, delay::DelayRules},
-        types::{AccountId, EventId, MarketId, MarketResult, Refusal},
+        types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, router::POLL_PAUSE, trace::Span},
 };
@@ -44,9 +44,6 @@ pub async fn serve(
 ) -> Result<Response, Failure> {
     let (request_id, span) = (call.request_id, Span::current());
     let context = CallContext { request_id, first_sent, good_until: call.good_until, span };
-    if let Some(what) = formats::newer_feature(&call.request) {
-        Box::pin(formats::require(&leader.replica, CATALOGUE, what)).await?;
-    }
     match call.request {
         Request::Place { market, ref reference, .. }
         | Request::PlaceWith { market, ref reference, .. }
@@ -103,7 +100,7 @@ fn submit<'a>(
         return Err(admission::busy().into());
     }
     // A delayed call would hold its part of the backlog for seconds without causing work.
-    let backlog = if is_delayed || !formats::combines_orders(replica) {
+    let backlog = if is_delayed {
         None
     } else {
         let orders: usize = instructions.iter().map(Instruction::order_count).sum();
@@ -190,15 +187,6 @@ async fn serve_command(
 ) -> Result<Response, Failure> {
     use Request as R;
     use Target::{Account, Event, Market, Match, Protection, Reconciled, Rules, Wallet};
-    if let R::Settle { result, .. } | R::Resettle { result, .. } = &request {
-        match result {
-            MarketResult::FinishingOrder(_) => {
-                formats::require(&leader.replica, MARKET_SAFEGUARDS, "A finishing order").await?
-            }
-            MarketResult::Score(_) => formats::require(&leader.replica, LINES, "A score").await?,
-            MarketResult::Fractions(_) | MarketResult::Void => {}
-        }
-    }
     let rests = rests(&request, principal);
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
@@ -217,17 +205,13 @@ async fn serve_command(
         }
         R::Heartbeat { account, timeout_ms } => (Wallet(account), Command::Heartbeat { account, timeout_ms }),
         R::CreateMarket { definition, reference } => {
-            (Market(NEW_MARKET), creation::command(leader, definition, MarketOptions::default(), reference).await?)
+            (Market(NEW_MARKET), creation::command(leader, definition, MarketOptions::default(), reference)?)
         }
         R::CreateMarketWith { definition, options, reference } => {
-            (Market(NEW_MARKET), creation::command(leader, definition, options, reference).await?)
+            (Market(NEW_MARKET), creation::command(leader, definition, options, reference)?)
         }
-        R::PutEvent { event, reference } => {
-            formats::require(&leader.replica, CATALOGUE, "An event's record").await?;
-            (Event(event.event), Command::PutEvent { event, reference })
-        }
+        R::PutEvent { event, reference } => (Event(event.event), Command::PutEvent { event, reference }),
         R::UpdateMarket { market, update, reference } => {
-            formats::require(&leader.replica, CATALOGUE, "Updating a market").await?;
             (Market(market), Command::UpdateMarket { market, update, reference })
         }
         R::Match(call) | R::ConfirmedMatch(call) => {
@@ -239,10 +223,7 @@ async fn serve_command(
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
         R::TurnInPlay { market, bet_delay_s } => (Reconciled(market), Command::TurnInPlay { market, bet_delay_s }),
-        R::SetDelayRules { market, rules } => {
-            formats::require(&leader.replica, MARKET_SAFEGUARDS, "Setting the delay rules").await?;
-            (Rules(market, rules), Command::SetDelayRules { market, rules })
-        }
+        R::SetDelayRules { market, rules } => (Rules(market, rules), Command::SetDelayRules { market, rules }),
         R::Settle { market, result, reference } => (Market(market), Command::Settle { market, result, reference }),
         R::Resettle { market, result, reference } => (Market(market), Command::Resettle { market, result, reference }),
         R::Finalise { market } => (Market(market), Command::Finalise { market }),

@@ -19,7 +19,7 @@ use crate::{
     domain::{
         command::{Command, Verdict},
         containers::paging::Paged,
-        format::{BOUNDED_ACTS, CONSISTENT_PRICES, SPORTSBOOK},
+        format::{BOUNDED_ACTS, CONSISTENT_PRICES},
         oversight::admin::Role,
         sportsbook::{BookCommand, OddsSource, TicketStatus},
         types::Refusal,
@@ -58,7 +58,6 @@ impl Direct for TicketCommand {
     }
 
     async fn execute(&self, _: &Leaders, leader: &CellLeader) -> Result<Response, Failure> {
-        formats::require(&leader.replica, SPORTSBOOK, "A ticket").await?;
         let Self(step, priced) = self;
         let command = match step {
             TicketStep::Place => BookCommand::Place(priced.clone()),
@@ -115,7 +114,6 @@ pub async fn serve(
         | BookRequest::Withheld { .. }
         | BookRequest::House => return Err(Failure::unsupported_request()),
     };
-    formats::require(&leader.replica, SPORTSBOOK, "The sportsbook").await?;
     // A key's prices do not count towards its threshold, so a feed of scores must not be able to send any. Nor can it
     // set ceilings, because its threshold is usually high.
     if let Principal::Staff { staff, roles } = principal

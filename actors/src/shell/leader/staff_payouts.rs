@@ -7,7 +7,7 @@ use crate::{
     api::ApiError,
     domain::{
         cell::Cell,
-        format::{PAYMENT_SAFEGUARDS, UNPAID_WITHDRAWALS},
+        format::UNPAID_WITHDRAWALS,
         money::payments::StaffTerms,
         oversight::admin::{AdminOutcome, AdminQuery, AdminRequest},
         types::Refusal,
@@ -29,12 +29,11 @@ pub async fn terms(
     stored: impl FnOnce(&Cell) -> Option<Result<(), Refusal>>,
 ) -> Result<Option<StaffTerms>, Failure> {
     let Some(terms) = rules.staff_payouts else { return Ok(None) };
-    let is_default = rules.staff_payouts_by_default;
-    let needed = if is_default { UNPAID_WITHDRAWALS } else { PAYMENT_SAFEGUARDS };
-    let format = formats::current(&leader.replica, needed).await?;
-    let why = if format < needed {
+    let why = if !rules.staff_payouts_by_default {
+        return Ok(Some(terms));
+    } else if formats::current(&leader.replica, UNPAID_WITHDRAWALS).await? < UNPAID_WITHDRAWALS {
         NOT_UPGRADED
-    } else if is_default && has_unpaid_withdrawals(leaders).await? {
+    } else if has_unpaid_withdrawals(leaders).await? {
         UNDECIDED
     } else {
         return Ok(Some(terms));
@@ -46,7 +45,7 @@ pub async fn terms(
     };
     // A refusal is given from here: if it were evicted before the command ran, the retry would count as new.
     verdict?;
-    Ok((format >= PAYMENT_SAFEGUARDS).then_some(terms))
+    Ok(Some(terms))
 }
 
 /// Asks every cell once. Without the setting, no customer can change the answer.

@@ -21,7 +21,7 @@ use super::exchange::Exchange;
 use crate::{
     api::ApiError,
     domain::{
-        format::{PAID_ONCE, PAYMENT_SAFEGUARDS},
+        format::PAID_ONCE,
         money::{
             decimals::Decimals,
             payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider},
@@ -141,15 +141,14 @@ impl Driver {
     /// Only a fetch that began after `own` was read can tell.
     async fn revise(&self, mut own: PaymentView, mut seen: Observation) -> Result<(), Error> {
         for _ in 0..REVISIONS_MAX {
-            let (differs, format) = match own.status {
-                PaymentStatus::Captured => {
-                    ((own.refunded, own.disputed) != (seen.facts.refunded, seen.facts.disputed()), PAYMENT_SAFEGUARDS)
-                }
-                PaymentStatus::Paid => (seen.facts.returned, PAID_ONCE),
-                PaymentStatus::Returned => (seen.facts.completed && !seen.facts.returned, PAID_ONCE),
-                _ => return Ok(()),
+            let follows_returns = self.exchange.has_format(PAID_ONCE);
+            let differs = match own.status {
+                PaymentStatus::Captured => (own.refunded, own.disputed) != (seen.facts.refunded, seen.facts.disputed()),
+                PaymentStatus::Paid => follows_returns && seen.facts.returned,
+                PaymentStatus::Returned => follows_returns && seen.facts.completed && !seen.facts.returned,
+                _ => false,
             };
-            if !differs || !self.exchange.has_format(format) {
+            if !differs {
                 return Ok(());
             }
             let Some(fresh) = self.fetch(&own).await? else { return Ok(()) };

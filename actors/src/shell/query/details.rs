@@ -10,7 +10,7 @@ use crate::{
 
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
     match response {
-        Response::Market(view) if cell.has_catalogue() => {
+        Response::Market(view) => {
             let market = cell.market_state(view.summary.market).map(Box::new);
             let non_runners = market.as_ref().map(|state| state.non_runners).unwrap_or_default();
             Details { non_runners, market, ..Details::default() }

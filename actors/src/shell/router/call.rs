@@ -86,24 +86,16 @@ struct RoutedCall<'a, H> {
 }
 
 impl<H> RoutedCall<'_, H> {
-    /// Sends the call to a peer, without `first_sent` and the reason if the peer's release does not support them.
-    async fn forward(&self, node: NodeId, mut first_sent: Option<Stamp>) -> Result<PeerResponse, Failure> {
-        let Self { router, cell, call, mut reason, .. } = *self;
+    async fn forward(&self, node: NodeId, first_sent: Option<Stamp>) -> Result<PeerResponse, Failure> {
+        let Self { router, cell, call, reason, .. } = *self;
         // The bet delay extends the deadline, and only the leader knows the current delay.
         let extension_ms = if self.kind == Kind::Bet { BET_DELAY_MAX_MS + RESPONSE_GRACE_MS } else { 0 };
-        loop {
-            let request = match (first_sent, reason) {
-                (Some(first_sent), _) => PeerRequest::CallAgain { cell, call: call.clone(), first_sent },
-                (None, Some(reason)) => PeerRequest::CallBecause { cell, call: call.clone(), reason: reason.into() },
-                (None, None) => PeerRequest::Call { cell, call: call.clone() },
-            };
-            match router.request(node, &request, call.good_until.saturating_add(extension_ms)).await {
-                Err(failure) if (first_sent, reason) != (None, None) && failure == Failure::unsupported_request() => {
-                    (first_sent, reason) = (None, None);
-                }
-                result => return result,
-            }
-        }
+        let request = match (first_sent, reason) {
+            (Some(first_sent), _) => PeerRequest::CallAgain { cell, call: call.clone(), first_sent },
+            (None, Some(reason)) => PeerRequest::CallBecause { cell, call: call.clone(), reason: reason.into() },
+            (None, None) => PeerRequest::Call { cell, call: call.clone() },
+        };
+        router.request(node, &request, call.good_until.saturating_add(extension_ms)).await
     }
 }
 

@@ -123,23 +123,7 @@ impl Router {
     /// or with `Unknown` if it may have been executed.
     pub async fn request(&self, node: NodeId, request: &PeerRequest, deadline: u64) -> Result<PeerResponse, Failure> {
         let deadline = Instant::now() + self.time_until(deadline);
-        let mut parent = SpanContext::current();
-        loop {
-            match self.request_once(node, request, parent, deadline).await {
-                // The peer's release has no traces.
-                Err(failure) if parent.is_some() && failure == Failure::unsupported_request() => parent = None,
-                result => return result,
-            }
-        }
-    }
-
-    async fn request_once(
-        &self,
-        node: NodeId,
-        request: &PeerRequest,
-        parent: Option<SpanContext>,
-        deadline: Instant,
-    ) -> Result<PeerResponse, Failure> {
+        let parent = SpanContext::current();
         match self.host.request(node, |frame| encode_traced(request, parent, frame), deadline).await {
             Ok(body) => match decode(&body).map(PeerResponse::split_delay).map(super::bet_delay::pass_on) {
                 Some(PeerResponse::Failed(failure)) => Err(failure),

@@ -30,7 +30,7 @@ pub enum PeerRequest {
     Fund { cell: CellId, fund: Fund, request_id: u64 },
     /// A change of the meta cell.
     Meta(MetaCommand),
-    /// This cell's part of an audit, which `begin` starts there.
+    /// This cell's part of an audit. `begin` is always false.
     Audit { cell: CellId, audit: u64, begin: bool },
     /// The node's own status.
     Status,
@@ -119,7 +119,6 @@ pub enum TicketStep {
 }
 
 impl From<(Response, Details)> for PeerResponse {
-    /// Details are at their default before format 11, so an older peer can always decode the result.
     fn from((response, details): (Response, Details)) -> Self {
         if details == Details::default() { Self::Response(response) } else { Self::Detailed(response, details) }
     }

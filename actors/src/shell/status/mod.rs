@@ -174,9 +174,7 @@ impl Status {
     /// For a cell without a live replica here, this relies on what peers have reported.
     fn is_led(&self, cell: CellId) -> bool {
         match self.router.host.live_replica(cell) {
-            Some(group) => {
-                group.is_led() && !self.replicas.get(cell).is_some_and(|replica| replica.awaits_founding_format())
-            }
+            Some(group) => group.is_led() && self.replicas.get(cell).is_none_or(|replica| replica.is_served()),
             None => self.router.host.leader_of(cell).is_some(),
         }
     }

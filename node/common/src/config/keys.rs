@@ -228,7 +228,7 @@ pub const KEYS: &[Key] = &[
     ),
     key(
         "format",
-        Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
+        Kind::Integer { min: format::OLDEST_SERVED as i64, max: format::NEWEST as i64 },
         "13",
         "Highest cell format that this node announces. Cells upgrade once all nodes announce a format, and older \
          versions can then no longer read them. To allow a rollback, pin the old format during an upgrade and remove \

@@ -31,7 +31,7 @@ fn words_ignore_case() {
 #[test]
 fn only_an_explicit_setting_pins_the_format() {
     let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
-    assert!(held("node = 1\nformat = 7", &[]) && held("node = 1", &[("format", "5")]));
+    assert!(held("node = 1\nformat = 12", &[]) && held("node = 1", &[("format", "13")]));
     assert!(!held("node = 1\nlog.format = \"json\"", &[("log.format", "text")]));
     assert!(!held(&annotated(&BTreeMap::from([("node", "1".into())])), &[]));
 }

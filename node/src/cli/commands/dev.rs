@@ -145,7 +145,7 @@ async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Run
         logging::print_error(&format!("The cluster has old addresses for these nodes, so a join may fail. {cause}"));
     }
     let accounts = demo::accounts(&client, &args.data).await?;
-    // A cluster that is held at an older format has no logins, and everything else works without them.
+    // Everything else works without them.
     let exchange_api = Access::set_up(&client, &args.data, &cluster.exchange_ports)
         .await
         .inspect_err(|cause| logging::print_error(&format!("The Betfair-compatible API has no demo users. {cause}")))

@@ -92,7 +92,7 @@ async fn start_node(
     let mut config = HostConfig::new(Cells::new(2).expect("a power of two"), NODES);
     config.extra = vec![CellId::META];
     config.format = format::NEWEST;
-    config.found_in_newest_format = true;
+    config.oldest_format = format::OLDEST_SERVED;
     config.segment_bytes = 1 << 20;
     config.reserve_bytes = 1 << 20;
     let cell = |id, cells| initial_state(id, cells, surplus);

@@ -241,9 +241,9 @@ async fn who_pays_withdrawals_changes_only_when_the_operator_names_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_format_in_which_staff_cannot_pay_debits_only_if_the_operator_has_said_so() {
+async fn in_format_12_a_withdrawal_debits_only_if_the_operator_has_said_who_pays() {
     for (format, setting, code, available) in
-        [("12", None, "INVALID", 1_000), ("11", Some("true"), "INVALID", 1_000), ("11", Some("false"), "OK", 900)]
+        [("12", None, "INVALID", 1_000), ("12", Some("true"), "OK", 900), ("12", Some("false"), "OK", 900)]
     {
         let settings =
             Vec::from_iter(setting.map(|on| ("PAYMENTS_STAFF_PAYOUTS", on)).into_iter().chain([("FORMAT", format)]));

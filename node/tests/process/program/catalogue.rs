@@ -62,17 +62,6 @@ async fn events_and_markets_are_described_found_and_updated() {
     user.expect(&format!("markets/{race}"), new).await;
 }
 
-#[tokio::test]
-async fn a_cluster_held_at_an_older_format_lists_markets_and_refuses_labels() {
-    let cluster = start(1, &[("FORMAT", "10")]).await;
-    let user = User::account(&cluster, 1);
-    let market = &ctl_json(&cluster, "markets create --name Win --runner A --runner B --open")["market"];
-    user.expect("markets", json!({"markets": [{"market": market, "version": null}]})).await;
-    let bet = json!({"runner": 1, "side": "BACK", "price": 300, "size": 100, "order_ref": "a"});
-    let error = user.post(&format!("markets/{market}/orders"), bet).await.unwrap_err();
-    assert!(error.to_string().contains("format 11"), "{error}");
-}
-
 /// Account 1 has backed runner 1 with 10.00 at 4.00 and 5.00 at 3.00, in one order. Account 2 has laid both, and
 /// still offers 5.00 at 3.00 and 10.00 at 2.00.
 struct Race {

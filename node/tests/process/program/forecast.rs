@@ -74,16 +74,6 @@ async fn the_history_adds_up_all_nodes_and_the_calendar_lists_each_event_once() 
     .await;
 }
 
-#[tokio::test]
-async fn a_cluster_in_an_older_format_keeps_its_size_and_takes_no_entry() {
-    let cluster = start(1, &[("FORMAT", "10")]).await;
-    let operator = User::operator(&cluster);
-    let entry = json!({"name": "Final", "start": in_seconds(60), "peak": {"commands": 1}});
-    let error = operator.post("cluster/forecast/entries", entry).await.unwrap_err();
-    assert!(error.to_string().contains("needs format 11"), "{error}");
-    operator.expect("cluster/forecast", json!({"storage": {"desired": 1, "current": 1}, "entries": []})).await;
-}
-
 #[test]
 fn the_backtest_reads_two_files_and_names_the_one_at_fault() {
     let directory = tempfile::tempdir().unwrap();

@@ -101,16 +101,6 @@ async fn every_node_and_protocol_reports_policies_and_self_cancels() {
 }
 
 #[tokio::test]
-async fn a_cluster_held_at_an_older_format_refuses_a_named_policy() {
-    let cluster = start(1, &[("FORMAT", "10")]).await;
-    for client in clients(&cluster) {
-        assert_eq!(create(&client, None).await.unwrap().1, NonRunners::Uncovered);
-        let error = create(&client, Some(NonRunners::Covered)).await.unwrap_err();
-        assert!(error.to_string().contains("needs format 11"), "{error}");
-    }
-}
-
-#[tokio::test]
 async fn only_an_uncovered_market_leaves_a_debt_and_the_audit_warns_of_it() {
     let cluster = start(1, &[]).await;
     let client = &clients(&cluster)[0];

@@ -13,7 +13,7 @@ use crate::{
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     reached, timer,
-    topology::{Change, NodeRole, Observed, Refusal, RefusalKind, Topology},
+    topology::{Change, NodeRole, Observed, Refusal, Topology},
 };
 
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
@@ -54,8 +54,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     async fn store_first(&self) {
-        let formats = &self.host.batcher.formats;
-        if formats.agreed().max(formats.founding().unwrap_or(0)) >= self.config.first_format {
+        if self.host.batcher.formats.founding().is_some() {
             self.store(Topology { version: 0, ..self.config.topology.clone() }).await;
         }
     }
@@ -97,7 +96,7 @@ impl<M: Machine> Cluster<M> {
         };
         let _writing = self.writing.lock().await;
         let current = self.read_as_leader().await?;
-        let next = current.changed(change, &observed).and_then(|next| self.check_format(&current, next));
+        let next = current.changed(change, &observed);
         reached!("cluster.change_refused", next.is_err());
         match next {
             Ok(next) if !is_dry_run && next != *current => {
@@ -107,18 +106,6 @@ impl<M: Machine> Cluster<M> {
             }
             unchanged => Some(unchanged),
         }
-    }
-
-    /// An older version would plan towards another target whenever it leads.
-    fn check_format(&self, current: &Topology, next: Topology) -> Result<Topology, Refusal> {
-        let format = self.config.balanced_format;
-        if next.is_balanced() == current.is_balanced() || self.host.batcher.formats.agreed() >= format {
-            return Ok(next);
-        }
-        Err(RefusalKind::Conflict.because(format!(
-            "Balanced placement needs every storage node to be up and to run format {format}; start or upgrade them, \
-             and remove `format` from their configuration."
-        )))
     }
 
     /// Every member that does not vote is a learner, except for absent edges. `rejoin` replaces the voters' replicas.

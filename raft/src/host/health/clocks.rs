@@ -228,18 +228,15 @@ fn offset(clock: &dyn Clock) -> i64 {
 
 /// Body of a time request from a node that declines leadership. The body is normally empty.
 const DECLINES: u8 = 1;
-/// Body from a node whose clock is behind. Older versions, which cannot detect that themselves, read it as
-/// [`DECLINES`]. Newer ones ignore it.
-const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
 /// Replies to a time request with this node's [`Report`].
 pub(in crate::host) fn handle_time_request<M: Machine>(host: &Host<M>, incoming: &Incoming) {
     let report = Report {
         now_ms: host.world.clock.now_ms(),
         format: host.batcher.formats.own(),
-        reaches: Some(host.reaches()),
+        reaches: host.reaches(),
         poor_disk: host.wal.slow_for().is_some() || host.disk_is_nearly_full(),
-        lease: Some(host.config.election.1),
+        lease: host.config.election.1,
     };
     host.mesh.reply(incoming.reply, |to| report.put(to));
 }
@@ -333,11 +330,7 @@ async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Durat
     let clock = &host.world.clock;
     // Read both before awaiting, since the clock may be stepped during the call.
     let (sent, offset) = (clock.now_ms(), offset(&**clock));
-    let says: &[u8] = match (host.declines(), host.clock_behind_ms()) {
-        (true, _) => &[DECLINES],
-        (false, Some(_)) => &IS_BEHIND,
-        (false, None) => &[],
-    };
+    let says: &[u8] = if host.declines() { &[DECLINES] } else { &[] };
     let heartbeat = host.config.heartbeat;
     let asked = Instant::now();
     let call = host.mesh.call(peer, Kind::Time, CellId::META.0, |to| to.extend_from_slice(says));
@@ -350,17 +343,17 @@ async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Durat
             "this peer's answers take longer than the time between two heartbeats, and a leader that hears no quorum within it refuses all writes: raise `raft.heartbeat_ms` above that on every node, and the election timeouts with it"
         );
     }
-    if let Ok(Ok(body)) = answer
-        && let Some(Report { now_ms: theirs, format, reaches, poor_disk, lease }) = Report::take(body)
-    {
+    let Ok(Ok(body)) = answer else { return };
+    let report = Report::take(body);
+    host.batcher.formats.learn(peer, report.map_or(crate::host::formats::FIRST, |report| report.format));
+    if let Some(Report { now_ms: theirs, reaches, poor_disk, lease, .. }) = report {
         host.batcher.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
-        host.batcher.formats.learn(peer, format);
         host.reach.learn(peer, reaches, host.reaches());
         host.round_trips.learn(peer, poor_disk);
         if host.leases.learn(peer, lease) {
             tracing::warn!(
                 %peer,
-                theirs = ?lease.unwrap_or_default(),
+                theirs = ?lease,
                 own = ?host.config.election.1,
                 "this peer has another `raft.election_max_ms`, and an election may take as long as the longer one: give all nodes the same timers"
             );

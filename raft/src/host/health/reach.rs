@@ -31,7 +31,7 @@ struct PeerReach {
     more_since: Option<Instant>,
 }
 
-/// The peers' reported connectivity. An older version that reports none counts as equal to this node.
+/// The peers' reported connectivity.
 #[derive(Debug)]
 pub(in crate::host) struct Reach {
     reported: Mutex<BTreeMap<NodeId, PeerReach>>,
@@ -48,11 +48,10 @@ impl Reach {
         self.reported.lock().expect("no code that holds this lock panics")
     }
 
-    /// Records that `peer` reaches `theirs` nodes while this node reaches `own`.
-    pub fn learn(&self, peer: NodeId, theirs: Option<u16>, own: u16) {
+    /// Records that `peer` reaches `peers` nodes while this node reaches `own`.
+    pub fn learn(&self, peer: NodeId, peers: u16, own: u16) {
         let (mut reported, at) = (self.reported(), Instant::now());
         let before = reported.remove(&peer).filter(|before| at - before.at < self.stale);
-        let Some(peers) = theirs else { return };
         let more_since = (peers > own).then(|| before.and_then(|before| before.more_since).unwrap_or(at));
         reported.insert(peer, PeerReach { peers, at, more_since });
     }
@@ -109,7 +108,7 @@ mod tests {
     async fn answers(reach: &Reach, theirs: &[u16]) {
         for theirs in theirs {
             tokio::time::advance(Duration::from_millis(500)).await;
-            reach.learn(PEER, Some(*theirs), 1);
+            reach.learn(PEER, *theirs, 1);
         }
     }
 
@@ -133,7 +132,5 @@ mod tests {
         assert!(!reach.is_less(PEER, 1));
         answers(&reach, &[0]).await;
         assert!(reach.is_less(PEER, 1));
-        reach.learn(PEER, None, 1);
-        assert!(!reach.is_less(PEER, 1), "it was started again with an older program");
     }
 }

@@ -18,8 +18,6 @@ const THEN_US: u64 = 1_000;
 pub enum Upgrade {
     /// All nodes run the newest program, as a cluster does on most days.
     Over,
-    /// All nodes run the oldest.
-    NotYet,
     /// Whenever a node is asked to leave: it comes back with the newest.
     InTurn,
     /// Each node at some time.
@@ -29,18 +27,18 @@ pub enum Upgrade {
 impl Upgrade {
     /// What it is in a run in which anything may be.
     pub fn drawn(rng: &mut Rng) -> Self {
-        *rng.pick(&[Self::Over, Self::NotYet, Self::Somewhen, Self::Somewhen])
+        *rng.pick(&[Self::Over, Self::Over, Self::Over, Self::Somewhen])
     }
 
     /// The newest format that nodes know in the beginning.
     pub fn knows(self) -> u16 {
-        if self == Self::Over { format::NEWEST } else { format::FIRST }
+        if self == Self::Over { format::NEWEST } else { format::OLDEST_SERVED }
     }
 
     /// What is installed, and when; `fixed` are the faults of which the scenario is made.
     pub fn steps(self, profile: &Profile, fixed: &[Step], rng: &mut Rng) -> Vec<Step> {
         match self {
-            Self::Over | Self::NotYet => Vec::new(),
+            Self::Over => Vec::new(),
             Self::InTurn => fixed.iter().filter_map(before_it_leaves).collect(),
             Self::Somewhen => somewhen(profile, rng),
         }
@@ -69,18 +67,12 @@ fn somewhen(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
         }
     };
     let span = profile.until_ms.saturating_sub(QUIET_MS) * 1_000 / 2;
-    // Half of the clusters have a program in between first. What is drawn for the others stays as it is.
-    let peek = rng.clone().draw();
-    let between = format::FIRST + 1 + (peek / 2 % u64::from(format::NEWEST - format::FIRST - 1)) as u16;
     for node in 1..=profile.nodes {
         let mut at = QUIET_MS * 1_000 + rng.below(span.max(1));
-        if peek.is_multiple_of(2) {
-            put((QUIET_MS * 1_000).midpoint(at), node, between);
-        }
         put(at, node, format::NEWEST);
         if rng.percent(20) {
             at += rng.below(span.max(1)) / 2;
-            put(at, node, format::FIRST);
+            put(at, node, format::OLDEST_SERVED);
             at += rng.below(span.max(1)) / 2;
             put(at, node, format::NEWEST);
         }
@@ -107,11 +99,11 @@ mod tests {
             };
             let all: Vec<Vec<u16>> = (1..=plan.setup.nodes).map(installed).collect();
             begun += u32::from(plan.setup.knows == format::NEWEST);
-            taken_back += u32::from(all.iter().any(|formats| formats.contains(&format::FIRST)));
+            taken_back += u32::from(all.iter().any(|formats| formats.contains(&format::OLDEST_SERVED)));
             let done = all.iter().all(|formats| formats.last() == Some(&format::NEWEST));
             upgraded += u32::from(done);
             assert!(done || all.iter().all(Vec::is_empty), "seed {seed}: {all:?}");
         }
-        assert!(upgraded > 70 && begun > 30 && taken_back > 20, "{upgraded} {begun} {taken_back}");
+        assert!(upgraded > 30 && begun > 130 && taken_back > 10, "{upgraded} {begun} {taken_back}");
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::museum::exhibit::{
     Exhibit,
-    Level::{Cluster, Plan},
+    Level::{Cluster, Core, Plan},
     Need::*,
 };
 
@@ -19,7 +19,7 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A leader raises its cell to the newest format that it knows itself." },
     Exhibit { name: "format.agreed_at_once", layer: "consensus", level: Plan, oracle: "Format", also: &[], needs: &[],
         what: "A format is agreed upon as soon as each node's last word knows it, be the node down and its program another." },
-    Exhibit { name: "format.rule_before_its_time", layer: "wallets", level: Cluster, oracle: "Reference", also: &["I7"], needs: &[Upgrades],
+    Exhibit { name: "format.rule_before_its_time", layer: "wallets", level: Core, oracle: "Reference", also: &["I7"], needs: &[],
         what: "A newer program applies its own rule to a cell whose format is older." },
     Exhibit { name: "format.snapshot_before_its_time", layer: "snapshots", level: Cluster, oracle: "Format", also: &["I7", "L1"], needs: &[Upgrades, Snapshots, Restarts],
         what: "A newer program writes snapshots that the older ones in the cluster cannot read." },
@@ -133,8 +133,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An order that needs no money goes to its market before those in front of it have come back from the wallet." },
     Exhibit { name: "order.free_one_holds_up_a_ladder", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "However long its call, an order that needs no money waits for those in front of it, and all others for it." },
-    Exhibit { name: "fund.of_nothing_before_its_format", layer: "actors", level: Plan, oracle: "Crash", also: &[], needs: &[],
-        what: "A wallet's cell is asked for nothing because the market's cell has the format for that, and it has not yet." },
     Exhibit { name: "order.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
         what: "An order of a call goes on although the one in front of it has found its cell's queue full." },
     Exhibit { name: "fund.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
@@ -253,8 +251,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An audit's answer leaves out the commission." },
     Exhibit { name: "audit.number_used_again", layer: "actors", level: Plan, oracle: "I8", also: &[], needs: &[Audits, ClockJumps, Restarts],
         what: "Audits are numbered by the cell's time: while that stands still, the result of an old one is told." },
-    Exhibit { name: "audit.alone_goes_by_the_time", layer: "actors", level: Plan, oracle: "I8", also: &[], needs: &[Audits, ClockJumps, Mishaps],
-        what: "Under a leader with an older program, a node numbers its audits by a time that may stand still." },
     Exhibit { name: "audit.each_makes_his_own", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[Herds, Calm],
         what: "Everybody who asks begins an audit, and cells forget the first before they are complete." },
     Exhibit { name: "audit.shared_with_who_came_later", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Herds],

@@ -259,8 +259,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A result that could still be corrected is made final by a node." },
     Exhibit { name: "final.never_by_itself", layer: "settlement", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Settlements],
         what: "Markets that were settled long ago stay as they are." },
-    Exhibit { name: "final.settled_before_the_format", layer: "settlement", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Settlements, Upgrades],
-        what: "Markets that were settled before their cell had the format that knows since when never become final." },
     Exhibit { name: "final.orders_never_filed", layer: "settlement", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Settlements],
         what: "The orders of a market that is final stay in memory for ever." },
 

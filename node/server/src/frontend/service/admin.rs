@@ -102,12 +102,12 @@ impl Api {
         let _ = tokio::time::timeout(WAIT_MAX, wait).await;
     }
 
-    /// Records an act whose effect lies outside the cells. A cluster of an older format keeps no record.
+    /// Records an act whose effect lies outside the cells.
     async fn note(&self, actor: Actor, reason: &str, deed: Deed) -> Result<(), ApiError> {
         let request =
             AdminRequest::Change { actor, reason: reason.into(), command: Box::new(AdminCommand::Note(deed)) };
         match self.backend.admin(request).await {
-            Ok(_) | Err(ApiError::Invalid(_)) => Ok(()),
+            Ok(_) => Ok(()),
             Err(ApiError::Unknown) => Err(ApiError::Unavailable),
             Err(error) => Err(error),
         }

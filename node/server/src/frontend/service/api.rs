@@ -1,10 +1,7 @@
 //! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
 use std::{
-    sync::{
-        Arc, OnceLock, Weak,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, OnceLock, Weak, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -13,7 +10,6 @@ use hyper::header::HeaderValue;
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal, payments::PaymentRequest},
     domain::{
-        format::CATALOGUE,
         money::payments::Flow,
         oversight::protection::ProtectionChange::{Exclude, TimeOut},
     },
@@ -99,8 +95,6 @@ pub struct Api {
     pub stop: CancellationToken,
     ids: Ids,
     this: Weak<Self>,
-    /// Remembers a true [`Api::has_catalogue`].
-    catalogue_seen: AtomicBool,
     /// Set by [`Api::allow_origins`].
     pub(in crate::frontend) cors_origins: OnceLock<Origins>,
     /// Set by [`Api::announce_http3`].
@@ -162,7 +156,6 @@ impl Api {
             addresses: Arc::default(),
             admin_format_seen: AtomicBool::new(false),
             ids: Ids::new(entropy.next_u64()),
-            catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),
             alt_svc: OnceLock::new(),
             threads: OnceLock::new(),
@@ -207,16 +200,6 @@ impl Api {
     ) -> BoxFuture<'static, T> {
         let api = self.shared();
         hop::call(async move { read(&api) })
-    }
-
-    /// Whether every node understands catalogue reads. A cell reaches their format only after all nodes support it.
-    pub(super) async fn has_catalogue(&self) -> bool {
-        if !self.catalogue_seen.load(Ordering::Relaxed)
-            && self.inspect(|api| api.backend.gauges()).await.cells.iter().any(|cell| cell.format >= CATALOGUE)
-        {
-            self.catalogue_seen.store(true, Ordering::Relaxed);
-        }
-        self.catalogue_seen.load(Ordering::Relaxed)
     }
 
     /// A handle for a stream that outlives its request.

@@ -212,9 +212,6 @@ impl<'a> RequestContext<'a> {
     /// effort, and a failure ends them early, because the list must not depend on them.
     pub async fn catalogue_rows(&self) -> Vec<MarketRow> {
         let (mut rows, mut after) = (Vec::new(), None);
-        if !self.api.has_catalogue().await {
-            return rows;
-        }
         for _ in 0..CATALOGUE_PAGES_MAX {
             let request = Request::FindMarkets { filter: Box::default(), after, limit: ROWS_MAX };
             let Ok(Response::MarketRows(page)) = self.api.call(self.principal(), self.request_id, request).await else {

@@ -28,7 +28,7 @@ const SCAN_PAUSE_MAX: Duration = Duration::from_secs(300);
 pub async fn run(store: Store) {
     loop {
         sleep(TICK).await;
-        if store.is_leader() && store.kernel.exchange.knows_tokens() && store.may_write() {
+        if store.is_leader() && store.kernel.exchange.knows_tokens() {
             // A scan waits for every cell, and must not hold up the decisions.
             let ((found, events), settings) = (watch::channel(Vec::new()), super::settings(&store));
             tokio::select! {

@@ -20,7 +20,7 @@ pub async fn run(store: Store, api: Arc<Api>) {
     let (mut meter, mut reported) = (Meter::default(), Report::default());
     loop {
         let report = meter.sample(minute_of(store.clock.now_ms()), api.metrics.traffic());
-        if report != reported && store.may_write() {
+        if report != reported {
             match store.write(report.put(key, None)).await {
                 Ok(_) => reported = report,
                 Err(error) => tracing::debug!(%error, "the load was not reported"),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures::future::BoxFuture;
-use stakehold_actors::{api::ApiError, domain::format};
+use stakehold_actors::api::ApiError;
 use tokio::time::sleep;
 
 use super::{
@@ -120,10 +120,6 @@ pub fn add(Entries(entries): &mut Entries, new: CalendarEntry) -> Result<(), Api
 
 /// Edits by compare-and-swap. Unchanged entries are written too: the version check proves that `edit` saw the latest.
 async fn edit_entries<T>(store: &Store, edit: impl Fn(&mut Entries) -> T) -> Result<T, ApiError> {
-    if !store.may_write() {
-        let format = format::FORECAST;
-        return Err(ApiError::Invalid(format!("The calendar needs format {format}; finish the upgrade first.")));
-    }
     let deadline = store.kernel.exchange.usual_deadline();
     let read = || store.read(|meta| (meta.version::<Entries>(ONLY), meta.get::<Entries>(ONLY).unwrap_or_default()));
     while store.clock.now_ms() < deadline {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use stakehold_actors::{api::ApiError, domain::format};
+use stakehold_actors::api::ApiError;
 use stakehold_raft::{
     CellId,
     meta::{Meta, MetaCommand},
@@ -31,15 +31,5 @@ impl Store {
 
     pub fn is_leader(&self) -> bool {
         self.kernel.host.cell(CellId::META).is_some_and(|meta| meta.is_leader())
-    }
-
-    /// Whether the cluster has reached [`format::FORECAST`]. Until then a node may be rolled back to a release that
-    /// would never prune the records.
-    pub fn may_write(&self) -> bool {
-        // A node without cells learns it from the first topology, which is stored shortly after that format is agreed.
-        const { assert!(format::FORECAST <= format::CATALOGUE) };
-        let mut cells = self.kernel.host.replicas().filter(|cell| cell.id() != CellId::META);
-        self.kernel.exchange.topology().version > 0
-            || cells.any(|cell| cell.read(|replica| replica.machine().cell().format()) >= format::FORECAST)
     }
 }

@@ -3,13 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use rustls_pki_types::{CertificateDer, pem::PemObject as _};
-use stakehold_actors::{
-    domain::{
-        cell::Cell,
-        format::{BALANCED_PLACEMENT, CATALOGUE},
-    },
-    shell::settings::Ballot,
-};
+use stakehold_actors::{domain::cell::Cell, shell::settings::Ballot};
 use stakehold_raft::{
     Host, HostConfig, NodeId,
     host::{Cluster, ClusterConfig},
@@ -41,8 +35,8 @@ pub(super) fn cluster_config(founding: &FoundingRecord, host: &HostConfig, can_s
         }
         topology
     });
-    let mut config = ClusterConfig::new(topology, CATALOGUE);
-    (config.can_sign, config.balanced_format) = (can_sign, BALANCED_PLACEMENT);
+    let mut config = ClusterConfig::new(topology);
+    config.can_sign = can_sign;
     config
 }
 

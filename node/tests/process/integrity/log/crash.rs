@@ -22,16 +22,15 @@ async fn trade(operator: &Caller, markets: &[u64], round: u64) {
 
 #[tokio::test]
 async fn after_crashes_the_export_gives_every_balance_and_changes_are_found() {
-    let (dir, mut exchange) = (tempfile::tempdir().unwrap(), Exchange::launch(3, &[("FORMAT", "10")]).await);
+    let (dir, mut exchange) = (tempfile::tempdir().unwrap(), Exchange::launch(3, &[]).await);
     let operator = exchange.operator.clone();
     open_accounts(&operator, ACCOUNTS).await;
     let mut markets = vec![open_market(&operator, 1, 2, 1).await, open_market(&operator, 2, 2, 1).await];
     trade(&operator, &markets, 0).await;
-    assert_fails(operator.ctl(&["log", "status"]), "no journal before format 11");
 
     let key = success(run(&["keys", "log", text(&exchange.cluster.founded().join("log.key"))])).trim().to_owned();
     let mut witness = WitnessProcess::start(dir.path().join("witness"), &key);
-    for (name, value) in [("FORMAT", "11"), ("LOG_WITNESSES", witness.entry.as_str()), ("LOG_WITNESS_QUORUM", "1")] {
+    for (name, value) in [("LOG_WITNESSES", witness.entry.as_str()), ("LOG_WITNESS_QUORUM", "1")] {
         exchange.cluster.set(name, value);
     }
     (0..3).for_each(|node| exchange.cluster.kill(node));

@@ -89,6 +89,7 @@ impl Successor<'_> {
             extra: vec![CellId::META],
             groups: Some(1),
             format: self.setup.knows,
+            oldest_format: stakehold_actors::domain::format::OLDEST_SERVED,
             found: false,
             congested_at: CONGESTED_AT,
             segment_bytes: 1 << 20,

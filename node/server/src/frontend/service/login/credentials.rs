@@ -167,11 +167,7 @@ impl RequestContext<'_> {
     }
 
     pub async fn disable_login(&mut self, account: AccountId) -> Result<(), CallError> {
-        match self.change(Holder::Account(account), Change::Manage, LoginAction::Disable).await {
-            // The cell's format or its leader predates logins.
-            Err(CallError::Api(ApiError::Invalid(_))) => Ok(()),
-            outcome => outcome,
-        }
+        self.change(Holder::Account(account), Change::Manage, LoginAction::Disable).await
     }
 
     /// Ends one session, or all but the caller's.

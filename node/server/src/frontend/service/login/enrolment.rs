@@ -33,12 +33,8 @@ impl RequestContext<'_> {
                 (Offer::Totp { secret, uri }, seed)
             }
             FactorKind::Passkey => {
-                let factors = match api.backend.login(LoginRequest::Read(LoginQuery::Factors(holder))).await {
-                    Ok(LoginOutcome::Factors(factors)) => factors,
-                    // The cell's leader predates the query.
-                    Ok(_) | Err(ApiError::Invalid(_)) => Vec::new(),
-                    Err(error) => return Err(error.into()),
-                };
+                let read = api.backend.login(LoginRequest::Read(LoginQuery::Factors(holder))).await?;
+                let factors = if let LoginOutcome::Factors(factors) = read { factors } else { Vec::new() };
                 let ceremony = api.passkeys()?.start_enrolment(holder, &user, &factors);
                 let (options, state) = ceremony.ok_or(ApiError::Unavailable)?;
                 (Offer::Passkey(options), state)
