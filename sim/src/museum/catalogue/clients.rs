@@ -251,8 +251,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An audit's answer leaves out the commission." },
     Exhibit { name: "audit.number_used_again", layer: "actors", level: Plan, oracle: "I8", also: &[], needs: &[Audits, ClockJumps, Restarts],
         what: "Audits are numbered by the cell's time: while that stands still, the result of an old one is told." },
-    Exhibit { name: "audit.each_makes_his_own", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[Herds, Calm],
-        what: "Everybody who asks begins an audit, and cells forget the first before they are complete." },
     Exhibit { name: "audit.shared_with_who_came_later", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Herds],
         what: "Who asks while an audit is under way is told the result of that one." },
     Exhibit { name: "audit.waited_for_when_forgotten", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[Audits, Pauses],
