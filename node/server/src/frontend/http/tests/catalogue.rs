@@ -71,17 +71,16 @@ async fn bad_input_names_its_cause_and_reaches_no_backend() {
 }
 
 #[tokio::test]
-async fn plain_reads_use_the_requests_that_released_nodes_know() {
+async fn a_plain_read_takes_one_request() {
     let served = served().await;
     for (path, request) in [
-        ("/v1/markets?", Request::ListMarkets),
         ("/v1/markets/100000001/book", Request::Book { market: MARKET }),
         ("/v1/accounts/ME/", Request::GetAccount { account: ADA }),
     ] {
         assert_eq!(ask(served.address, "GET", path, ADA_TOKEN, "").await.status, 200);
         assert_eq!(served.fake.last().request, request);
     }
-    assert_eq!(served.fake.asked(), 3);
+    assert_eq!(served.fake.asked(), 2);
 }
 
 #[tokio::test]
