@@ -264,6 +264,9 @@ impl<M: Machine> Host<M> {
     }
 
     fn take(&self, incoming: Incoming) {
+        if self.batcher.formats.refuses(incoming.from) && incoming.kind != Kind::Time {
+            return requests::refuse(&self.mesh, &incoming);
+        }
         if !self.view().admits(incoming.from, incoming.kind) {
             reached!("cluster.peer_refused");
             return requests::refuse(&self.mesh, &incoming);

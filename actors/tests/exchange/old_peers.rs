@@ -7,10 +7,13 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, Request},
-    domain::format::{FIRST, OLDEST_SERVED},
+    domain::{
+        cell::Cell,
+        format::{FIRST, OLDEST_SERVED},
+    },
 };
-use stakehold_raft::{CellId, seam::Fate};
-use tokio::time::sleep;
+use stakehold_raft::{CellId, Host, NodeId, host::RequestError, meta::WithMeta, seam::Fate};
+use tokio::time::{Instant, sleep};
 
 use crate::exchange::{market, support::Cluster};
 
@@ -23,11 +26,11 @@ impl Fate for Exit {
     }
 }
 
-async fn replace_by_old(cluster: &mut Cluster, node: u16) -> impl Sized + use<> {
+async fn replace_by_old(cluster: &mut Cluster, node: u16) -> Arc<Host<WithMeta<Cell>>> {
     cluster.crash(node).await;
     let new = cluster.config.clone();
     (cluster.config.oldest_format, cluster.config.format) = (FIRST, OLDEST_SERVED - 1);
-    let old = cluster.boot_host(node).await;
+    let (_, old) = cluster.boot_host(node).await;
     cluster.config = new;
     old
 }
@@ -55,12 +58,15 @@ async fn before_the_raise_a_node_names_the_old_peer_and_exits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_the_raise_an_old_peer_stops_nobody() {
+async fn after_the_raise_an_old_peer_is_refused_and_stops_nobody() {
     let mut cluster = Cluster::start(1).await;
     let exit = watch_exit(&mut cluster, [1, 2]).await;
     market(&cluster, 1).await;
     sleep(Duration::from_secs(1)).await;
-    let _old = replace_by_old(&mut cluster, 3).await;
+    let old = replace_by_old(&mut cluster, 3).await;
     sleep(Duration::from_secs(10)).await;
+    let answer = old.request(NodeId(1), |_| {}, Instant::now() + Duration::from_secs(1)).await;
+    assert!(matches!(answer, Err(RequestError::Refused(_))), "{answer:?}");
+    assert!(cluster.leader(CellId::META).is_some_and(|leader| leader != 3));
     assert_eq!(exit.0.get(), None);
 }

@@ -9,7 +9,10 @@
 use std::{
     collections::BTreeMap,
     ops::RangeInclusive,
-    sync::{Mutex, MutexGuard},
+    sync::{
+        Mutex, MutexGuard,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -30,6 +33,8 @@ pub(crate) struct Formats {
     /// How long a peer's report stays fresh.
     stale: Duration,
     known: Mutex<Known>,
+    /// Spares every message the lock, until a peer is outdated.
+    has_met_outdated: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -46,7 +51,7 @@ impl Formats {
     pub fn new(served: RangeInclusive<u16>, peers: impl Iterator<Item = NodeId>, stale: Duration) -> Self {
         let ((oldest, own), peers) = (served.into_inner(), peers.map(|peer| (peer, None)).collect());
         let known = Known { peers, common: (FIRST, Instant::now()), founding: oldest };
-        Self { own, oldest, stale, known: Mutex::new(known) }
+        Self { own, oldest, stale, known: Mutex::new(known), has_met_outdated: AtomicBool::new(false) }
     }
 
     /// Makes this node found cells in the newest format that it and all reporting peers support.
@@ -63,10 +68,20 @@ impl Formats {
         (is_known && !has_outdated).then_some(known.founding)
     }
 
+    fn is_outdated(&self, (format, at): &(u16, Instant)) -> bool {
+        *format < self.oldest && at.elapsed() < self.stale
+    }
+
+    /// An outdated peer would apply its old rules to the calls that it forwards, and to the meta cell if it led it.
+    pub fn refuses(&self, peer: NodeId) -> bool {
+        self.has_met_outdated.load(Ordering::Relaxed)
+            && self.known().peers.get(&peer).and_then(Option::as_ref).is_some_and(|report| self.is_outdated(report))
+    }
+
     /// Names a running peer that does not know the oldest served format, and the remedy.
     pub fn outdated(&self) -> Option<String> {
         let (known, oldest) = (self.known(), self.oldest);
-        let is_outdated = |(format, at): &(u16, Instant)| *format < oldest && at.elapsed() < self.stale;
+        let is_outdated = |report: &(u16, Instant)| self.is_outdated(report);
         let (peer, (format, _)) =
             known.peers.iter().find_map(|(peer, report)| Some((peer, report.filter(is_outdated)?)))?;
         Some(format!(
@@ -98,6 +113,7 @@ impl Formats {
         known.founding = known.founding.min(format).max(self.oldest);
         drop(known);
         if is_news && let Some(refusal) = self.outdated() {
+            self.has_met_outdated.store(true, Ordering::Relaxed);
             tracing::error!("{refusal}");
         }
     }

@@ -176,7 +176,7 @@ async fn serve(config: Config) -> Result<bool, String> {
         }
     };
     node.run(stop).await.map_err(|reason| {
-        format!("The node may not go on: {reason}; check the disk that holds {} and start it again.", data.display())
+        format!("The node may not go on: {reason}. Remove the cause, which may be the disk that holds {}, and start it again.", data.display())
     })?;
     Ok(permit_granted.is_cancelled())
 }

@@ -348,6 +348,8 @@ async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Durat
     host.batcher.formats.learn(peer, report.map_or(crate::host::formats::FIRST, |report| report.format));
     if let Some(Report { now_ms: theirs, reaches, poor_disk, lease, .. }) = report {
         host.batcher.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
+        // So that a refused peer is handed no leadership.
+        let reaches = if host.batcher.formats.refuses(peer) { 0 } else { reaches };
         host.reach.learn(peer, reaches, host.reaches());
         host.round_trips.learn(peer, poor_disk);
         if host.leases.learn(peer, lease) {
