@@ -10,7 +10,9 @@
 mod checks;
 pub mod clients;
 pub mod coverage;
+mod defaults;
 mod entry_text;
+pub mod meetings;
 pub mod node;
 mod provider;
 pub mod run;

@@ -16,7 +16,7 @@ mod logins;
 mod matches;
 mod operator;
 mod payments;
-mod people;
+pub(crate) mod people;
 mod products;
 mod protection;
 mod records;

@@ -2,9 +2,11 @@
 //!
 //! - [`scenarios`]: the named kinds of run, each of which yields a [`Profile`].
 //! - `workloads`: the requests of clients and operators.
+//! - `features`: those that a plan has beside orders.
 //! - `faults`: the faults and their repairs.
 
 mod faults;
+mod features;
 mod profile;
 pub mod scenarios;
 mod workloads;
@@ -12,6 +14,7 @@ mod workloads;
 use std::num::NonZeroU32;
 
 pub use faults::{KINDS, Kind, fixed::Promise, upgrades::Upgrade};
+pub use features::Features;
 pub use profile::Profile;
 pub use scenarios::{SCENARIOS, Scenario};
 pub use workloads::rushes::Rush;
@@ -21,8 +24,8 @@ use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 use self::{
     faults::{absences, crash_loops, decay, fixed, operations, slow_reads},
     workloads::{
-        base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes, sportsbook,
-        stale_reads,
+        acts, base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes,
+        sportsbook, stale_reads,
     },
 };
 use crate::{
@@ -45,6 +48,9 @@ const LONG_DAY_MS: u64 = 120_000;
 
 /// The most lines that are asked of a statement at once on a thinned day, and at the end of one with thin links.
 pub(crate) const SHORT_STATEMENT: u32 = 64;
+
+/// Begins the references of payments through the provider.
+pub(crate) const PAYMENT_PREFIX: &str = "pay";
 
 /// What a person asked for; None leaves it to the scenario and the seed.
 #[derive(Clone, Debug, Default)]
@@ -103,6 +109,10 @@ pub(crate) fn plan_of(
     if short_handed {
         profile.nothing_else_is_wrong();
     }
+    let mut mix = Rng::new(rng::of(seed, &[0xFEA7]));
+    if mix.percent(profile.mixing) {
+        profile.mix(&mut mix);
+    }
     let hang_up =
         profile.faults.contains(&Kind::HangUp) || Rng::new(rng::of(seed, &[0x4A16])).percent(profile.hanging_up);
     let Net { lost, duplicated, reordered, .. } = &mut profile.net;
@@ -159,12 +169,13 @@ pub(crate) fn plan_of(
     if profile.tuning.journal.is_some() {
         catalogue::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0xCA7A])));
     }
-    if profile.products {
+    if profile.features.products {
         products::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0x920D])));
     }
-    if profile.tickets {
+    if profile.features.tickets {
         steps.extend(sportsbook::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x71C7]))));
     }
+    acts::add_to(&mut steps, &profile, &mut mix);
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

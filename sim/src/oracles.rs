@@ -19,16 +19,23 @@ mod journal;
 mod reference;
 mod tickets;
 
-use std::{any::Any, collections::BTreeMap};
+use std::{
+    any::Any,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use stakehold_actors::{
     api::AuditView,
     domain::{
-        command::{Effect, OrderKey},
+        command::{Command, Effect, OrderKey, Verdict},
+        oversight::admin::ApprovalId,
         records::FillKind,
     },
 };
-use stakehold_raft::{CellId, Cells};
+use stakehold_raft::{
+    CellId, Cells,
+    replica::{Item, Outcome},
+};
 
 use self::{
     facts::Facts, i1_money::Money, i2_means::Purses, i3_streams::Streams, i4_references::Answers, i5_book::Pitches,
@@ -41,10 +48,10 @@ use crate::{
 
 /// Everybody who sees violations: the invariants, rest, and those that are named for what they watch.
 #[rustfmt::skip]
-pub(crate) const ORACLES: [&str; 21] = [
+pub(crate) const ORACLES: [&str; 25] = [
     "I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "L1",
     "Disk", "Raft", "Reference", "Gateway", "Linearizability", "Feed", "Journal", "Backup", "Format", "Crash",
-    "Payments",
+    "Payments", "Balances", "Bars", "FourEyes", "Shares",
 ];
 
 /// Something that must never be, and was.
@@ -115,6 +122,7 @@ pub struct Oracles {
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
     delayed: BTreeMap<(OrderKey, u64), facts::Delayed>,
+    decided: BTreeSet<ApprovalId>,
     counts: Tally,
 }
 
@@ -134,6 +142,7 @@ impl Oracles {
             tickets: tickets::Census::default(),
             until_deep: BTreeMap::new(),
             delayed: BTreeMap::new(),
+            decided: BTreeSet::new(),
             counts: Tally::default(),
         }
     }
@@ -144,18 +153,30 @@ impl Oracles {
         Self { exchange: None, ..Self::new(cells) }
     }
 
-    /// The reference exchange alone then checks the bets and their margins.
-    pub(crate) fn allow_corrections(&mut self) {
-        self.models_bets = false;
+    /// An oracle ends at the first command that it has no model of.
+    fn end_where_lost(&mut self, entry: &Entry<'_>) {
+        for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
+            let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
+            self.models_bets &= !matches!(command, Command::Correct(_));
+            if matches!(verdict, Verdict::ApprovalRequired(_))
+                || matches!(
+                    command,
+                    Command::Login(_) | Command::Admin(_) | Command::Protect { .. } | Command::OpenCase { .. }
+                )
+            {
+                self.exchange = None;
+            }
+        }
     }
 
     /// Call it right after `books` applied the entry.
     ///
     /// # Errors
     /// The first thing that must not be.
-    pub fn entry(&mut self, books: &Books, entry: &Entry<'_>) -> Result<(), Violation> {
+    pub fn entry<'a>(&mut self, books: &Books, entry: &'a Entry<'a>) -> Result<Facts<'a>, Violation> {
+        self.end_where_lost(entry);
         let traffic = self.streams.entry(books, entry)?;
-        let mut facts = Facts::new(entry, traffic);
+        let mut facts = Facts::new(entry, traffic, &mut self.decided);
         facts.follow_delays(&mut self.delayed);
         self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.answers.entry(books, &mut facts, &mut self.counts)?;
@@ -177,7 +198,7 @@ impl Oracles {
             *until = DEEP_EVERY + self.pitches.orders(entry.cell) / ORDERS_AN_ENTRY;
             self.cell(books, entry.cell)?;
         }
-        Ok(())
+        Ok(facts)
     }
 
     /// Looks at all of a cell.

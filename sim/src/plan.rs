@@ -1,10 +1,11 @@
 //! A plan is an editable text file that fully determines a run. The first line is the setup, and each further line is a
-//! timed request or fault. [`crate::generate`] makes one from a seed.
+//! timed request, act or fault. [`crate::generate`] makes one from a seed.
 //!
 //! Small choices, such as a frame's latency or the sectors that survive a crash, are not listed. Each is a function of
 //! [`Setup::choices`] and of its subject ([`crate::rng::of`]), not of earlier choices, so removing a step does not
 //! change them for other steps.
 
+mod act;
 mod fault;
 mod operation;
 mod tuning;
@@ -16,6 +17,7 @@ use stakehold_actors::{api::Request, domain::format};
 use stakehold_raft::{Cells, grouping::Grouping};
 
 pub use self::{
+    act::{Act, PlannedAct, Remedy},
     fault::Fault,
     operation::Operation,
     tuning::{JournalTuning, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
@@ -49,7 +51,7 @@ pub struct Setup {
     /// Whether a shipper backs the cluster up, and the backup is restored at rest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub backup: bool,
-    /// Whether further accounts pay in and out through a provider. A restored backup then runs against its books.
+    /// Whether there is a payment provider, and further accounts that use it. A restored backup then runs against its books.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub payments: bool,
     /// Of a hundred stages of a move or a split, so many bring a fault on the node that has reached them.
@@ -144,8 +146,8 @@ impl Setup {
         if self.groups.is_some_and(|groups| !(1..=*cells).contains(&groups)) {
             return wrong("`groups` is from 1 to the number of cells");
         }
-        if self.payments && self.groups.is_none() {
-            return wrong("with `payments`, there are `groups`");
+        if self.payments && self.backup && self.groups.is_none() {
+            return wrong("with `payments` and `backup`, there are `groups`");
         }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");
@@ -247,6 +249,7 @@ pub struct Step {
 #[serde(rename_all = "snake_case")]
 pub enum What {
     Call(PlannedCall),
+    Act(PlannedAct),
     Fault(Fault),
 }
 
@@ -299,7 +302,7 @@ pub struct PlanError {
 pub fn calls(steps: &[Step]) -> impl Iterator<Item = (u64, &PlannedCall)> + Clone {
     steps.iter().filter_map(|step| match &step.what {
         What::Call(call) => Some((step.at, call)),
-        What::Fault(_) => None,
+        What::Act(_) | What::Fault(_) => None,
     })
 }
 
@@ -331,7 +334,7 @@ impl Plan {
         let nodes = setup.nodes;
         setup.check().map_err(|error| failed(number, error))?;
         let stranger = |step: &&Step| match &step.what {
-            What::Call(call) => !(1..=nodes).contains(&call.node),
+            What::Call(PlannedCall { node, .. }) | What::Act(PlannedAct { node, .. }) => !(1..=nodes).contains(node),
             What::Fault(fault) => fault.nodes().iter().any(|node| !(1..=nodes).contains(node)),
         };
         let no_program = |step: &&Step| {
@@ -380,7 +383,7 @@ impl Plan {
     pub fn faults(&self) -> impl Iterator<Item = (u64, &Fault)> {
         self.steps.iter().filter_map(|step| match &step.what {
             What::Fault(fault) => Some((step.at, fault)),
-            What::Call(_) => None,
+            What::Call(_) | What::Act(_) => None,
         })
     }
 }

@@ -767,7 +767,7 @@ impl Exchange {
     }
 
     pub fn load(&self) -> Load {
-        gauges::load(&self.router.host, &self.leaders.local)
+        Load { delay_shares: self.leaders.resting.delayed(), ..gauges::load(&self.router.host, &self.leaders.local) }
     }
 }
 

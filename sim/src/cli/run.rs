@@ -254,6 +254,8 @@ pub struct Told {
     pub kills: BTreeMap<String, u64>,
     /// The different interleavings of the steps of instructions, as hashes.
     pub interleavings: BTreeSet<u64>,
+    /// The pairs of features that touched one market or account.
+    pub pairs: BTreeSet<String>,
     /// Wallets and markets of which it cannot be decided whether an order explains what clients saw.
     pub undecided: usize,
     pub trace: String,
@@ -275,6 +277,7 @@ impl Told {
             marks: outcome.seen.marks.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect(),
             kills: outcome.seen.kills.clone(),
             interleavings: outcome.seen.interleavings.clone(),
+            pairs: outcome.seen.pairs.clone(),
             undecided: outcome.undecided,
             trace: format!("{:016x}", outcome.digest),
             violation: outcome.violation.as_ref().map(ToString::to_string),

@@ -20,7 +20,7 @@ use super::{
     values::{FAILURES, keep, minutes},
 };
 use crate::{
-    cluster::coverage,
+    cluster::{coverage, meetings},
     marks::{ELASTIC_MARKS, MARKS, Mark, SETTINGS_MARKS},
     overlay,
 };
@@ -42,7 +42,7 @@ pub struct SwarmArgs {
     /// The directory in which failing plans are saved.
     #[arg(long, default_value = FAILURES)]
     keep: PathBuf,
-    /// Fail unless every coverage mark is reached by some run.
+    /// Fail unless every coverage mark is reached by some run, and in the default swarm all pairs of features meet.
     #[arg(long)]
     all_marks: bool,
     /// Stop at the first failure.
@@ -93,6 +93,7 @@ struct Totals {
     marks: BTreeMap<String, u64>,
     kills: BTreeMap<String, u64>,
     interleavings: BTreeSet<u64>,
+    pairs: BTreeSet<String>,
     /// Seeds with a history that the linearizability checker gave up on.
     undecided: BTreeSet<u64>,
 }
@@ -166,7 +167,8 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
         }
     );
     totals.print_coverage();
-    if args.all_marks && worst == OK && !unreached.is_empty() {
+    let lacks_pairs = args.what.scenario == "swarm" && !totals.strangers().is_empty();
+    if args.all_marks && worst == OK && (!unreached.is_empty() || lacks_pairs) {
         return Ok(UNREACHED);
     }
     Ok(worst)
@@ -225,6 +227,7 @@ impl Totals {
             }
         }
         self.interleavings.extend(&told.interleavings);
+        self.pairs.extend(told.pairs.iter().cloned());
         self.undecided.extend((told.undecided > 0).then_some(seed));
     }
 
@@ -233,7 +236,14 @@ impl Totals {
         self.wanted.iter().map(|mark| mark.name).filter(|name| !self.marks.contains_key(*name)).collect()
     }
 
+    fn strangers(&self) -> Vec<String> {
+        meetings::all().filter(|pair| !self.pairs.contains(pair)).collect()
+    }
+
     fn print_coverage(&self) {
+        let (met, strangers) = (self.pairs.len(), self.strangers());
+        let never = if strangers.is_empty() { String::new() } else { format!("; never {}", strangers.join(", ")) };
+        println!("{met} of {} pairs of features met in a market or an account{never}", met + strangers.len());
         if !self.undecided.is_empty() {
             println!(
                 "with the seeds {:?} it cannot be decided whether an order explains what clients saw",

@@ -22,6 +22,7 @@ pub mod i8_reads;
 pub mod i8_verdicts;
 pub mod outages;
 pub mod overdue;
+pub mod promises;
 pub mod replicas;
 pub mod requests;
 mod sealed;

@@ -13,13 +13,15 @@ use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
         format,
-        types::{AccountId, MarketId, OrderId, Reference},
+        matches::MatchAction,
+        types::{AccountId, EventId, MarketId, OrderId, Reference},
     },
 };
 use stakehold_raft::NodeId;
 use tokio::task::AbortHandle;
 use xxhash_rust::xxh3::xxh3_64;
 
+pub(super) use self::names::market_of;
 use self::names::{WAIT_US, resolve, with_epoch};
 use super::{
     checks::{
@@ -259,6 +261,16 @@ impl Clients {
     /// What all clients saw together.
     pub fn history(&self) -> &History {
         &self.history
+    }
+
+    /// Somebody else sends this request, and tells no client what came of it.
+    pub(super) fn note_unanswered(&mut self, now: u64, request: &Request) {
+        self.history.asked(u16::MAX, now, request);
+    }
+
+    /// See [`History::left_out`].
+    pub(super) fn leave_out(&mut self, event: EventId) {
+        self.history.left_out.insert(event);
     }
 
     /// Calls that have begun and have no answer.
@@ -561,6 +573,14 @@ impl Clients {
             Ok(Response::Market(view)) => {
                 self.markets.entry(id).or_insert(view.summary.market);
             }
+            Ok(Response::Match(view)) => {
+                if let Request::Match(call) = request
+                    && let MatchAction::Create(fixture) = &call.action
+                    && let Some(added) = view.markets.iter().find(|it| it.rule == Some(fixture.markets[0].rule.kind))
+                {
+                    self.markets.insert(id, added.market);
+                }
+            }
             Ok(_) if !placed.is_empty() => {
                 self.counts.bets += placed.len() as u64;
                 self.orders.entry(id).or_insert(placed[0]);
@@ -573,24 +593,9 @@ impl Clients {
     }
 }
 
-/// Whether some cell's format is still too old for the request.
+/// Whether some cell's format is still too old for the request. Scores are judged by the newest rules.
 fn awaits_format(request: &Request, books: &Books) -> bool {
-    use Request as R;
-    matches!(
-        request,
-        R::PlaceWith { .. }
-            | R::ReplaceWith { .. }
-            | R::PutEvent { .. }
-            | R::UpdateMarket { .. }
-            | R::CreateMarketWith { .. }
-            | R::PlaceBatch(_)
-            | R::CashOut(_)
-            | R::ReplaceAll { .. }
-            | R::Amend(_)
-            | R::RenewHeartbeat { .. }
-            | R::Reconcile { .. }
-            | R::Sportsbook(_)
-    ) && books.cells.all().any(|cell| books.cell(cell).format() < format::CATALOGUE)
+    matches!(request, Request::Match(_)) && books.cells.all().any(|cell| books.cell(cell).format() < format::NEWEST)
 }
 
 /// An audit's answer that is not zero.

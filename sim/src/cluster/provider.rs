@@ -1,8 +1,9 @@
 //! A payment provider behind the driver's seam, what its customers do, and the `Payments` oracle.
 //!
-//! The payers are not the plan's accounts and never bet, so all their money comes from the provider.
+//! The payers never bet, so all their money comes from the provider. The plan's accounts use it through their acts.
 
 use std::{
+    collections::BTreeSet,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
@@ -106,7 +107,8 @@ impl SimProvider {
     /// The provider has never paid, or begun to pay, more to an account than its wallet was debited.
     pub fn check_payouts(&self, payments: &[PaymentView]) -> Result<(), Violation> {
         let books = lock(&self.books);
-        for account in PAYERS.map(AccountId) {
+        let ids = books.records().filter_map(|record| record.reference.parse::<PaymentId>().ok());
+        for account in BTreeSet::from_iter(ids.map(|id| id.account)) {
             let is_own = |record: &&Record| record.reference.parse().is_ok_and(|id: PaymentId| id.account == account);
             let is_out = |record: &&Record| {
                 record.flow == Flow::Withdrawal && matches!(record.status, Status::Pending | Status::Succeeded)

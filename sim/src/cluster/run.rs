@@ -4,7 +4,7 @@
 //! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
-//! - Elastic clusters: `members`, `operator`, `aimed`. Backups: `shipper`. Payments: `payers`.
+//! - Elastic clusters: `members`, `operator`, `aimed`. Backups: `shipper`. Payments: `payers`. Staff: `acts`.
 //! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `encryption`, `majority_loss`,
 //!   `missing_files`, `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
@@ -12,6 +12,7 @@
 //! - After the last fault: `l1_rest`, `journals`, `statuses`, `l1_work`.
 //! - Display: `dashboard`, `state`, [`entity`].
 
+mod acts;
 mod aimed;
 mod allowed_exits;
 mod archives;
@@ -56,7 +57,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold_actors::shell::{Limits, Rules, kernel::Record};
+use stakehold_actors::shell::{Limits, kernel::Record};
 use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement::Placement};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -65,10 +66,10 @@ use self::{
     majority_loss::Ruin, service::Standing, throttled::Throttled, tokens::Tokens, versions::Programs,
 };
 use super::{
-    checks::{feeds::Feeds, requests::FINAL_AFTER_MS},
+    checks::feeds::Feeds,
     clients::{Clients, Counts},
+    defaults,
     node::{End, SimNode},
-    provider,
     seam::EVEN_PACE,
     watch::{Seen, Watch, violation_of},
     wires::Wires,
@@ -137,6 +138,7 @@ pub struct Run {
     /// `None` if the plan has no backup.
     shipping: Option<shipper::Shipping>,
     aimed: aimed::Aimed,
+    acts: acts::Acts,
     /// `None` if the plan has no payments.
     payers: Option<payers::Payers>,
     wires: Wires,
@@ -242,6 +244,7 @@ impl Run {
             operator: operator::Operator::default(),
             shipping: setup.backup.then(|| shipper::Shipping::new(setup.choices, setup.sealed)),
             aimed: aimed::Aimed::default(),
+            acts: acts::Acts::default(),
             payers: setup.payments.then(|| payers::Payers::new(setup.choices)),
             wires: Wires::new(setup.net, setup.choices, ids.iter().copied()),
             clients: Clients::new(plan),
@@ -332,6 +335,7 @@ impl Run {
         if look(LOOK_US) {
             self.follow_topology();
             self.tend_shipper();
+            self.tend_acts();
             self.look_at_leaders();
             self.look_at_formats();
             self.look_at_ruins();
@@ -429,13 +433,7 @@ impl Run {
         if node.life.is_some() {
             return;
         }
-        let fallback = Rules {
-            final_after_ms: Some(FINAL_AFTER_MS),
-            journal_keep_ms: self.setup.tuning.journal.and_then(|journal| journal.keep_ms),
-            payments: self.setup.payments.then(provider::terms),
-            ..Rules::default()
-        };
-        let limits = Limits { calls_per_cell: self.setup.tuning.calls_per_cell, fallback, ballot, ..Limits::default() };
+        let limits = Limits { ballot, ..defaults::limits(&self.setup) };
         let usual = usual(&self.setup);
         node.set_disk(self.now, Faults { capacity: node.capacity, ..usual.clone() }, &usual);
         (node.disk_fails, node.heard, node.slow_read_us) = (false, false, 0);

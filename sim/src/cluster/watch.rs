@@ -33,6 +33,7 @@ use super::{
         i8_reads::Reads,
         i8_verdicts::Verdicts,
         overdue::Overdue,
+        promises::Promises,
         replicas::Replicas,
         requests::{Asked, commands_of, once},
     },
@@ -157,6 +158,7 @@ struct Committed {
     logs: BTreeMap<CellId, Log>,
     books: Books,
     oracles: Oracles,
+    promises: Promises,
     verdicts: Verdicts,
     reads: Reads,
     asked: Asked,
@@ -180,6 +182,8 @@ pub struct Seen {
     pub kills: BTreeMap<String, u64>,
     /// The different interleavings of the steps of instructions, as hashes.
     pub interleavings: BTreeSet<u64>,
+    /// The pairs of features that have [met](super::meetings).
+    pub pairs: BTreeSet<String>,
 }
 
 impl std::fmt::Debug for Watch {
@@ -223,6 +227,7 @@ impl Watch {
                 logs: BTreeMap::new(),
                 books: Books::new(cells, |id| tuned_cell(id, cells, setup.tuning.journal)),
                 oracles: Oracles::new(cells),
+                promises: Promises::default(),
                 verdicts: Verdicts::default(),
                 reads: Reads::default(),
                 asked: Asked::default(),
@@ -282,6 +287,7 @@ impl Watch {
             marks: self.marks.borrow().clone().into_iter().collect(),
             kills: committed.coverage.kills(),
             interleavings: committed.coverage.interleavings(),
+            pairs: committed.promises.meetings.pairs(),
         }
     }
 
@@ -362,8 +368,8 @@ impl Watch {
 
     /// Everything that must hold when nothing is under way.
     pub fn at_rest(&self) {
-        let Committed { oracles, books, .. } = &mut *self.committed.borrow_mut();
-        if let Err(violation) = oracles.at_rest(books) {
+        let Committed { oracles, promises, books, .. } = &mut *self.committed.borrow_mut();
+        if let Err(violation) = oracles.at_rest(books).and_then(|()| promises.at_rest(books)) {
             self.violated(violation);
         }
     }

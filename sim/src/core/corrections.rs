@@ -21,7 +21,6 @@ pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -
     let plain = Run { is_odd: false, has_catalogue: false, ..Run::new(seed, watch) };
     let mut run = Run { has_corrections: true, has_products: !has_tickets, has_tickets, has_delays, ..plain };
     run.raises.extend(run.world.books.cells.all().map(|cell| (START, cell, format::CORRECTIONS)));
-    run.oracles.allow_corrections();
     first.add(run.run(seed, steps)?);
     Ok(first)
 }

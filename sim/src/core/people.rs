@@ -121,7 +121,7 @@ impl Customer {
     }
 }
 
-pub(super) fn hash(password: u8) -> PasswordHash {
+pub(crate) fn hash(password: u8) -> PasswordHash {
     PasswordHash { memory_kib: 8, passes: 1, salt: [0; 16], output: Digest([password; 32]) }
 }
 
@@ -133,7 +133,7 @@ pub(super) fn person(account: AccountId, action: PersonAction) -> Command {
     login(account, LoginAction::Person(action))
 }
 
-fn details(account: AccountId) -> Details {
+pub(crate) fn details(account: AccountId) -> Details {
     let email = UserName::new(&format!("{account}@example.org")).expect("an address");
     Details::new(email, format!("Person {account}"), "1990-12-31".into(), "GB".into())
 }

@@ -27,7 +27,6 @@ pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -
     // Those that are raised late have markets, debts and holds to migrate.
     let raises = |cell| [(START, cell, format::CORRECTIONS), (START + seed % 4 * 4_000, cell, format::RESULTS_REST)];
     run.raises.extend(run.world.books.cells.all().flat_map(raises));
-    run.oracles.allow_corrections();
     first.add(run.run(seed, steps)?);
     Ok(first)
 }

@@ -3,6 +3,7 @@
 use stakehold_actors::api::Request;
 
 use super::{
+    Features,
     faults::{Kind, fixed::Promise, upgrades::Upgrade},
     workloads::rushes::Rush,
 };
@@ -99,10 +100,9 @@ pub struct Profile {
     pub bookmakers: u64,
     /// Bets with second thoughts, in one more market whose bet delay keeps changing.
     pub waverers: u64,
-    /// Whether there are batches, amendments, cross-matching and starting prices.
-    pub products: bool,
-    /// Whether the sportsbook offers the markets, and takes about as many calls again.
-    pub tickets: bool,
+    pub features: Features,
+    /// Of a hundred plans, those with a random subset of further features.
+    pub mixing: u64,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }
@@ -120,6 +120,7 @@ impl Profile {
     /// Whoever is asked has the time to answer, and nobody else has an excuse.
     pub fn nothing_else_is_wrong(&mut self) {
         self.faults.clear();
+        self.mixing = 0;
         (self.promise, self.seldom, self.relapsing, self.patience_ms) = (None, 0, 0, self.tuning.stretched(5_000));
     }
 
@@ -127,11 +128,19 @@ impl Profile {
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.reads_stall) = (0, 0, 0, 0, 0);
         (self.relapsing, self.decaying, self.reads_take_time, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
-        (self.ailing, self.outages, self.miniatures) = (0, 0, 0);
+        (self.ailing, self.outages, self.miniatures, self.mixing) = (0, 0, 0, 0);
         // Where they come every day they are the load, and go with any faults.
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;
         }
+    }
+
+    /// Adds some features, and keeps the accounts and markets few enough for them to meet.
+    pub(super) fn mix(&mut self, rng: &mut Rng) {
+        self.features = self.features.and_others(*rng.pick(&[30, 50, 80]), rng);
+        (self.accounts, self.markets) = (self.accounts.min(12), self.markets.min(3));
+        (self.rate, self.surge) = (self.rate.clamp(40, 80), self.surge.min(5));
+        self.groups = self.groups.or(self.backup.then_some(1));
     }
 
     /// Cells take in so many calls, with a queue in the proportion of a real node's. In a shorter one the rest of a
@@ -171,7 +180,7 @@ impl Profile {
             nodes: self.nodes,
             founders: self.founders,
             backup: self.backup,
-            payments: self.recovery,
+            payments: self.recovery || self.features.payments,
             aimed: if self.recovery { [0, 3, 10][(seed % 3) as usize] } else { 0 },
             sealed: self.recovery && seed.is_multiple_of(4),
             cells: self.cells,

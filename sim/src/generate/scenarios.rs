@@ -7,6 +7,7 @@ mod narrow;
 mod network;
 
 use super::{
+    Features,
     faults::{KINDS, Kind, fixed::Promise, upgrades::Upgrade},
     profile::Profile,
 };
@@ -23,7 +24,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 49] = [
+pub const SCENARIOS: [Scenario; 50] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -176,6 +177,11 @@ pub const SCENARIOS: [Scenario; 49] = [
     Scenario { name: "products", what: "a swarm with batches, cross-matching and starting prices", make: products },
     Scenario { name: "sportsbook", what: "a swarm with tickets, offers and feeds of odds", make: sportsbook },
     Scenario {
+        name: "features",
+        what: "a swarm in which every seed mixes tickets, scores, corrections, payments, approvals and the like",
+        make: all_features,
+    },
+    Scenario {
         name: "catching-up",
         what: "a node returns far behind or empty to peers with slow disks; service must continue",
         make: catching_up,
@@ -235,6 +241,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         miniature: false,
         journal: None,
         votes: false,
+        soft_delay: sizes.percent(30),
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -295,8 +302,8 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         ladders: 0,
         bookmakers: 0,
         waverers: 0,
-        products: false,
-        tickets: false,
+        features: Features::default(),
+        mixing: 0,
         extremes: 10,
     }
 }
@@ -389,8 +396,8 @@ fn swarm(rng: &mut Rng) -> Profile {
         ladders: 0,
         bookmakers: 0,
         waverers: 0,
-        products: false,
-        tickets: false,
+        features: Features::default(),
+        mixing: 50,
         extremes: 10,
         tuning: tuning(rng),
     }
@@ -606,7 +613,8 @@ fn journal(rng: &mut Rng) -> Profile {
 }
 
 fn products(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { products: true, markets: 3, accounts: 12, rate: 70, surge: 1, ..swarm(rng) };
+    let features = Features { products: true, ..Features::default() };
+    let mut profile = Profile { features, mixing: 0, markets: 3, accounts: 12, rate: 70, surge: 1, ..swarm(rng) };
     // Its markets wait for the newest format, which needs all nodes, and must outlast that wait.
     (profile.upgrade, profile.short_handed) = (Some(Upgrade::Over), 0);
     (profile.market_ms, profile.until_ms) = (12_000, 30_000);
@@ -614,7 +622,12 @@ fn products(rng: &mut Rng) -> Profile {
 }
 
 fn sportsbook(rng: &mut Rng) -> Profile {
-    Profile { products: false, tickets: true, markets: 5, rate: 25, market_ms: 8_000, ..products(rng) }
+    let features = Features { tickets: true, ..Features::default() };
+    Profile { features, markets: 5, rate: 25, market_ms: 8_000, ..products(rng) }
+}
+
+fn all_features(rng: &mut Rng) -> Profile {
+    Profile { mixing: 100, short_handed: 0, upgrade: Some(Upgrade::Over), ..swarm(rng) }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {

@@ -1,5 +1,6 @@
 //! Generates a plan's requests. [`base`] is the workload of every plan, and each other module adds one traffic pattern.
 
+pub mod acts;
 pub mod base;
 pub mod bookmakers;
 pub mod catalogue;
@@ -8,6 +9,7 @@ pub mod duplicates;
 pub mod edge_cases;
 pub mod herds;
 pub mod ladders;
+pub mod matches;
 pub mod pollers;
 pub mod products;
 pub mod rushes;

@@ -1,13 +1,14 @@
 //! Summarises an entry once for all oracles: the messages that it received and sent, and the accounts and markets that
 //! it may have touched.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
     format::{BOOK_SAFEGUARDS, STAFF_SAFEGUARDS},
     money::ledger::Account,
     ordering::{batch::Batch, cash_out::CashOutRecord},
+    oversight::admin::{ActOutcome, Approval, ApprovalId},
     records::Fill,
     sportsbook::{BookMessage, TicketId},
     types::{AccountId, MarketId, OrderId},
@@ -68,10 +69,13 @@ pub struct Facts<'a> {
     pub cash_outs: Vec<CashOutRecord>,
     /// The instructions whose firm delay it ended.
     pub undelayed: Vec<Delayed>,
+    /// The proposals that took effect, each with the item that approved it.
+    pub approved: Vec<(usize, &'a Approval)>,
 }
 
 impl<'a> Facts<'a> {
-    pub fn new(entry: &'a Entry<'a>, traffic: Traffic) -> Self {
+    /// `decided` has the proposals that earlier entries have approved.
+    pub fn new(entry: &'a Entry<'a>, traffic: Traffic, decided: &mut BTreeSet<ApprovalId>) -> Self {
         let mut facts = Self {
             entry,
             taken: traffic.taken,
@@ -86,15 +90,23 @@ impl<'a> Facts<'a> {
             sp_orders: vec![],
             cash_outs: vec![],
             undelayed: vec![],
+            approved: vec![],
         };
         for item in entry.items {
             if let Item::Command(command) = item {
                 facts.command(command);
             }
         }
-        for outcome in entry.outcomes {
-            if let Outcome::Verdict(Verdict::MarketCreated(market)) = outcome {
-                facts.markets.push(*market);
+        for (item, outcome) in entry.outcomes.iter().enumerate() {
+            match outcome {
+                Outcome::Verdict(Verdict::MarketCreated(market)) => facts.markets.push(*market),
+                Outcome::Verdict(Verdict::Decided(approval))
+                    if approval.outcome == ActOutcome::Done && decided.insert(approval.id) =>
+                {
+                    facts.command(&approval.command);
+                    facts.approved.push((item, approval));
+                }
+                _ => {}
             }
         }
         for taken in std::mem::take(&mut facts.taken) {
@@ -309,6 +321,8 @@ pub fn as_asked(command: &Command) -> Command {
                 Command::CreateMarketWith { definition, options, default_non_runners: Default::default(), reference }
             }
         },
+        Command::Match { call, .. } => Command::Match { call, is_firm: false },
+        Command::Resting { command, .. } | Command::Tested { command, .. } => as_asked(&command),
         other => other,
     }
 }

@@ -297,15 +297,14 @@ impl Money {
 fn external(facts: &Facts<'_>) -> i128 {
     let entry = facts.entry;
     let answers = entry.items.iter().zip(entry.outcomes).zip(&facts.first);
-    answers
-        .filter(|(_, first)| **first)
-        .map(|((item, outcome), _)| match (item, outcome) {
-            (Item::Command(Command::Deposit { amount, .. }), Outcome::Verdict(Verdict::Wallet(_))) => {
-                -i128::from(amount.0)
-            }
-            (Item::Command(Command::Withdraw { amount, .. }), Outcome::Verdict(Verdict::Wallet(_))) => {
-                i128::from(amount.0)
-            }
+    let done = answers.filter_map(|(answer, first)| match answer {
+        (Item::Command(command), Outcome::Verdict(Verdict::Wallet(_))) if *first => Some(command),
+        _ => None,
+    });
+    done.chain(facts.approved.iter().map(|(_, approval)| &approval.command))
+        .map(|command| match command {
+            Command::Deposit { amount, .. } => -i128::from(amount.0),
+            Command::Withdraw { amount, .. } => i128::from(amount.0),
             _ => 0,
         })
         .sum()

@@ -47,6 +47,8 @@ pub struct Answers {
     finals: BTreeSet<MarketId>,
     /// The first answer of each other call, with the call. Operators' references belong to a cell.
     calls: Table<(CellId, Option<AccountId>, Reference), (Command, Verdict)>,
+    /// The references of proposals, whose answer changes with the decision.
+    proposed: Set<(CellId, Option<AccountId>, Reference)>,
 }
 
 /// Whose reference a call carries, if it is not an instruction.
@@ -65,6 +67,7 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
         | Command::Settle { reference, .. }
         | Command::Resettle { reference, .. } => Some((None, reference)),
         Command::Correct(correction) => Some((None, &correction.reference)),
+        Command::Resting { command, .. } => reference(command),
         _ => None,
     }
 }
@@ -97,6 +100,7 @@ impl Answers {
             overlapping: Set::default(),
             finals: BTreeSet::new(),
             calls: Table::default(),
+            proposed: Set::default(),
         }
     }
 
@@ -301,6 +305,13 @@ impl Answers {
             return Ok(false);
         }
         let key = (cell, account, reference.clone());
+        if matches!(verdict, Verdict::ApprovalRequired(_)) {
+            self.proposed.insert(key);
+            return Ok(false);
+        }
+        if self.proposed.contains(&key) {
+            return Ok(false);
+        }
         let reused = Verdict::Refused(Refusal::ReferenceReused);
         let Some((first, answer)) = self.calls.get(&key) else {
             ensure!(*verdict != reused, "I4", "{command:?} is refused as another's, and is the first");

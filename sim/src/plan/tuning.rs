@@ -41,6 +41,9 @@ pub struct Tuning {
     /// Whether the nodes elect the cluster's settings, from files that are edited twice during the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub votes: bool,
+    /// Whether `default_firm_delay` is off, so that the leader serves the bet delays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub soft_delay: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

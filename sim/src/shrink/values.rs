@@ -3,7 +3,7 @@
 
 use stakehold_actors::api::{NewOrder, Request};
 
-use crate::plan::{Fault, Plan, Step, What};
+use crate::plan::{Fault, Plan, PlannedAct, PlannedCall, Step, What};
 
 /// Below this a cluster might not come to rest in time, and anything would fail.
 const REST_MS: u64 = 20_000;
@@ -111,8 +111,8 @@ fn fewer_nodes(plan: &mut Plan) -> bool {
     plan.setup.founders = plan.setup.founders.map(|founders| founders.min(nodes - 1));
     plan.steps.retain_mut(|step| match &mut step.what {
         What::Fault(fault) => fault.nodes().iter().all(|node| *node < nodes),
-        What::Call(call) => {
-            call.node = call.node.min(nodes - 1);
+        What::Call(PlannedCall { node, .. }) | What::Act(PlannedAct { node, .. }) => {
+            *node = (nodes - 1).min(*node);
             true
         }
     });
@@ -151,7 +151,7 @@ pub fn less_rest(plan: &mut Plan) -> bool {
 pub fn node(step: &Step) -> Option<u16> {
     match &step.what {
         What::Fault(fault) => fault.nodes().first().copied(),
-        What::Call(_) => None,
+        What::Call(_) | What::Act(_) => None,
     }
 }
 
@@ -159,6 +159,7 @@ pub fn node(step: &Step) -> Option<u16> {
 pub fn kind(step: &Step) -> Option<String> {
     match &step.what {
         What::Call(call) => format!("{:?}", call.request).split([' ', '{']).next().map(str::to_owned),
+        What::Act(act) => format!("{:?}", act.act).split([' ', '{']).next().map(str::to_owned),
         What::Fault(_) => None,
     }
 }
@@ -182,6 +183,7 @@ pub fn simpler(step: &Step, nth: usize) -> Option<Step> {
             call.request = request;
             What::Call(call)
         }),
+        What::Act(_) => None,
     };
     what.map(|what| Step { at: step.at, what })
 }

@@ -74,7 +74,7 @@ pub struct Leaders {
     pub turns: Arc<background::Turns>,
     backlog: Backlog,
     pacing: Pacing,
-    resting: resting::RestingLimit,
+    pub(super) resting: resting::RestingLimit,
     release_wait: Duration,
     has_unpaid_withdrawals: OnceLock<bool>,
 }

@@ -82,6 +82,11 @@ impl RestingLimit {
         Ok(instructions.iter().map(Instruction::order_count).map(share).collect())
     }
 
+    /// The orders that hold a share.
+    pub fn delayed(&self) -> usize {
+        lock(&self.delayed).values().sum()
+    }
+
     /// False if the account has no room left in the cell.
     fn take(&self, cell: &Cell, account: AccountId, orders: usize) -> bool {
         let mut rooms = lock(&self.room);

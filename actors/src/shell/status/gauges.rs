@@ -49,6 +49,8 @@ pub struct Load {
     pub calls: usize,
     /// Orders in a bet delay, which `calls` does not count.
     pub delayed: usize,
+    /// Those of them that count against their accounts' limits.
+    pub delay_shares: usize,
     pub markets: usize,
     pub wallets: usize,
     pub fsyncs: u64,

@@ -246,7 +246,9 @@ impl Wanted {
             (Request::Deposit { .. } | Request::Withdraw { .. }, Response::Wallet(receipt)) => {
                 self.has(|verdict| matches!(verdict, Verdict::Wallet(committed) if committed == receipt))
             }
-            (Request::Heartbeat { .. }, Response::Done) => self.has(|verdict| *verdict == Verdict::Done),
+            (Request::Heartbeat { .. }, Response::Done) | (Request::Match(_), Response::Match(_)) => {
+                self.has(|verdict| *verdict == Verdict::Done)
+            }
             (Request::CancelAll { market: None, .. }, Response::Cancelled { reports, funds_pending })
                 if reports.is_empty() =>
             {

@@ -9,11 +9,12 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, MarketView, Request, Response, StatementLine},
-    domain::types::{MarketDefinition, MarketId, MarketResult, Minor, Refusal},
+    domain::types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Refusal},
 };
 
 use super::{answers::reports, requests::instructions_of};
 use crate::{
+    generate::PAYMENT_PREFIX,
     linear::{self, Answer, Call, Line, Object, Op},
     oracles::Violation,
 };
@@ -27,6 +28,10 @@ pub struct History {
     auctioned: BTreeSet<MarketId>,
     /// As first seen.
     definitions: BTreeMap<MarketId, MarketDefinition>,
+    /// The model of a market knows no scores, proposals or corrections, so the markets of these events are not checked.
+    pub left_out: BTreeSet<EventId>,
+    /// Nor are those of matches.
+    ruled: BTreeSet<MarketId>,
 }
 
 /// A question, and where its answer belongs.
@@ -57,6 +62,9 @@ impl History {
             call.answer = answer_of(&call.op, nth, answer);
             call.returned = call.answer.is_some().then_some(now);
         }
+        if let Ok(Response::Match(view)) = answer {
+            self.ruled.extend(view.markets.iter().map(|market| market.market));
+        }
         if let Ok(Response::Market(view)) = answer {
             let market = view.summary.market;
             self.definitions.entry(market).or_insert_with(|| view.definition.clone());
@@ -84,7 +92,13 @@ impl History {
     /// # Errors
     /// When no order of the calls explains what clients were told of some wallet or market.
     pub fn check(&self) -> Result<Vec<Object>, Violation> {
-        linear::check(&[&self.calls[..], &self.related_suspensions()].concat())
+        let is_left_out = |market| {
+            self.ruled.contains(&market)
+                || self.definitions.get(&market).is_some_and(|it| self.left_out.contains(&it.event))
+        };
+        let mut calls = [&self.calls[..], &self.related_suspensions()].concat();
+        calls.retain(|call| !matches!(call.op.object(), Object::Market(market) if is_left_out(market)));
+        linear::check(&calls)
     }
 
     /// A removal or a result may suspend the event's markets that have the same runners.
@@ -195,8 +209,9 @@ fn refused(refusal: Refusal) -> Option<Answer> {
 }
 
 fn line(line: &StatementLine) -> Line {
-    let by_client = matches!(line.kind.as_str(), "deposit" | "withdraw");
-    let takes = matches!(line.kind.as_str(), "withdraw" | "fund" | "collect");
+    let is_of_provider = line.reference.as_ref().is_some_and(|name| name.as_str().starts_with(PAYMENT_PREFIX));
+    let by_client = matches!(line.kind.as_str(), "deposit" | "withdraw") && !is_of_provider;
+    let takes = matches!(line.kind.as_str(), "withdraw" | "fund" | "collect" | "reversal");
     Line {
         number: line.number,
         change: if takes { -line.amount } else { line.amount },

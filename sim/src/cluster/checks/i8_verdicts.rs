@@ -105,7 +105,9 @@ impl Verdicts {
                 self.wallets.entry(key).or_insert_with(|| receipt.clone());
             }
             (
-                Command::CreateMarket { reference, .. } | Command::CreateMarketWith { reference, .. },
+                Command::CreateMarket { reference, .. }
+                | Command::CreateMarketWith { reference, .. }
+                | Command::CreateFirmMarket { reference, .. },
                 Verdict::MarketCreated(market),
             ) => {
                 self.markets.entry(reference.clone()).or_insert(*market);

@@ -159,6 +159,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Match { call, .. } => Some(cells.cell_of(kind::EVENT, call.event.0)),
         Command::Sportsbook(command) => sportsbook::cell_of(cells, command),
         Command::Correct(correction) => correction.fix.cell(cells),
+        Command::Resting { command, .. } | Command::Tested { command, .. } => cell_of(cells, command),
         Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
@@ -166,8 +167,6 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::OpenLog { .. }
         | Command::Login(_)
         | Command::By(_)
-        | Command::Resting { .. }
-        | Command::Tested { .. }
         | Command::Admin(_)
         | Command::OpenCase { .. }
         | Command::Decide(_) => None,
@@ -503,8 +502,12 @@ impl Asked {
             // What nodes say themselves.
             let themselves = match command {
                 Command::Marker { .. } | Command::Raise { .. } | Command::Step => true,
-                // The payers' calls are not the plan's, and have an oracle of their own.
-                Command::Payment(command) => is_payer(command.account()),
+                // These come from acts, payers and providers, which have oracles of their own.
+                Command::Payment(_)
+                | Command::Admin(_)
+                | Command::Login(_)
+                | Command::Decide(_)
+                | Command::Correct(_) => true,
                 Command::CreateAccount { account, .. } if is_payer(*account) => true,
                 Command::TrimJournal { before } => {
                     let now = entry.stamp.max(EPOCH_MS + now_us / 1_000);
@@ -568,7 +571,9 @@ impl Asked {
             let cell = there(books.cells, *market)?;
             let since = settled.last().max(Some(self.noting.get(&cell)?))?;
             let market = books.cell(cell).market(*market)?;
-            Some(*since <= stamp && !market.settling() && !market.finalised())
+            let holds_gains =
+                || books.cells.all().flat_map(|id| books.cell(id).debts()).any(|debt| debt.market == market.id());
+            Some(*since <= stamp && !market.settling() && !market.finalised() && !holds_gains())
         };
         self.settled.iter().find(|(market, settled)| left(market, settled) == Some(true)).map(|(market, _)| *market)
     }

@@ -14,6 +14,15 @@ use crate::{books::Books, cluster::checks::requests::there, table::Table};
 pub(super) const WAIT_US: u64 = 100_000;
 
 impl Clients {
+    /// `None` while a name in it is not known.
+    pub(in crate::cluster) fn resolve(&self, request: &Request) -> Option<Request> {
+        resolve(request, &self.markets, &self.orders).ok()
+    }
+
+    pub(in crate::cluster) fn market(&self, name: MarketId) -> Option<MarketId> {
+        self.markets.get(&name.0).copied()
+    }
+
     /// A call names what the call `maker` has not made. If that is over, as when an order was refused, it never will
     /// be there, and nobody waits: in a long run, looking again would be most of what clients do.
     pub(super) fn wait_for_name(&mut self, now: u64, id: u64, maker: u64) {
@@ -93,7 +102,7 @@ fn markets_of(request: &mut Request) -> Vec<&mut MarketId> {
     }
 }
 
-fn market_of(request: &mut Request) -> Option<&mut MarketId> {
+pub(in crate::cluster) fn market_of(request: &mut Request) -> Option<&mut MarketId> {
     match request {
         Request::GetMarket { market }
         | Request::Book { market }

@@ -24,7 +24,9 @@ impl Run {
     /// Carries out those that are due.
     pub(super) fn plan_steps(&mut self) {
         while let Some(step) = self.steps.next_if(|step| step.at <= self.now) {
-            if let What::Fault(fault) = step.what
+            if let What::Act(act) = step.what {
+                self.acts.add(act);
+            } else if let What::Fault(fault) = step.what
                 && !self.resting
             {
                 self.faults += 1;

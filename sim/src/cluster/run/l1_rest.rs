@@ -80,6 +80,9 @@ fn busy(id: NodeId, node: &SimNode, voting: &BTreeSet<NodeId>) -> Option<String>
     if load.delayed > 0 {
         return Some(format!("{id} has {} orders in a bet delay that nobody waits for", load.delayed));
     }
+    if load.delay_shares > 0 {
+        return Some(format!("{id} counts {} orders against limits, and none is in a bet delay", load.delay_shares));
+    }
     let quiet = |gauge: &CellGauge| gauge.outbox_depth == 0 && gauge.outbox_age_ms > 0;
     if let Some(gauge) = exchange.cell_gauges().into_iter().find(quiet) {
         return Some(format!(
@@ -287,7 +290,7 @@ impl Run {
                 self.clients.unanswered().take(3).map(|call| format!("{:?}", call.request)).collect();
             return Some(format!("{} calls have no answer: {}", self.clients.open(), first.join("; ")));
         }
-        if let Some(why) = self.unfinished_change() {
+        if let Some(why) = self.unfinished_act().or_else(|| self.unfinished_change()) {
             return Some(why);
         }
         let mut statuses: BTreeMap<CellId, Vec<(NodeId, CellStatus)>> = BTreeMap::new();

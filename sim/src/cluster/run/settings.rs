@@ -12,7 +12,7 @@ impl Run {
     /// What a node that starts now finds in its file.
     pub(super) fn ballot(&self) -> Option<Arc<Ballot>> {
         let third = 3 * self.now / (1_000 * self.setup.until_ms).max(1);
-        let policy = [NonRunners::Uncovered, NonRunners::Covered, NonRunners::None][third.min(2) as usize];
+        let policy = [NonRunners::Covered, NonRunners::Uncovered, NonRunners::None][third.min(2) as usize];
         let mut ballot = Ballot { names: [SETTING.into()].into(), ..Ballot::default() };
         ballot.uses.set(SETTING, policy.name());
         self.setup.tuning.votes.then(|| Arc::new(ballot))

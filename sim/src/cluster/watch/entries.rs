@@ -233,12 +233,13 @@ impl Watch {
         did: &Applied<Cell>,
     ) -> Result<(), Violation> {
         let (books, now_us) = (&committed.books, self.now_us.get());
-        // Four eyes do not bind the operator, so an act has the effect of its command. The cells' own simulation checks approvals.
         let bare = |item: &Item<Command>| match item {
-            Item::Command(Command::By(act)) => Item::Command(act.command.clone()),
+            Item::Command(command) => Item::Command(without_actor(command)),
             item => item.clone(),
         };
-        let has_acts = batch.items.iter().any(|item| matches!(item, Item::Command(Command::By(_))));
+        let has_acts = batch.items.iter().any(|item| {
+            matches!(item, Item::Command(Command::By(_) | Command::Resting { .. } | Command::Tested { .. }))
+        });
         let items = has_acts.then(|| Vec::from_iter(batch.items.iter().map(bare)));
         let entry = Entry {
             cell,
@@ -261,7 +262,10 @@ impl Watch {
         let asked = committed.asked.committed(&entry, books, now_us, full);
         let overdue = committed.overdue.committed(&Entry { cell: self.group_of(cell), ..entry }, now_us);
         let interrupted = committed.asked.calls.committed(&entry, books, now_us);
-        let verdict = committed.oracles.entry(books, &entry);
+        let verdict = committed
+            .oracles
+            .entry(books, &entry)
+            .and_then(|facts| committed.promises.entry(books, &facts, &batch.items));
         verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue.and(interrupted) })
     }
 }
@@ -270,6 +274,20 @@ impl Watch {
 fn has_result(step: &Witness<'_>, expected: &Applied<Cell>) -> Result<(), Violation> {
     let applied = step.applied.and_then(|applied| applied.downcast_ref::<Applied<WithMeta<Cell>>>());
     same(step.replica.node(), step.cell, step.index, expected, applied.expect("an applied batch has a result"))
+}
+
+/// Only the [promises](crate::cluster::checks::promises) ask who gave a command.
+fn without_actor(command: &Command) -> Command {
+    match command {
+        Command::By(act) => act.command.clone(),
+        Command::Resting { rest_s, command } => {
+            Command::Resting { rest_s: *rest_s, command: without_actor(command).into() }
+        }
+        Command::Tested { test, command } => {
+            Command::Tested { test: test.clone(), command: without_actor(command).into() }
+        }
+        command => command.clone(),
+    }
 }
 
 fn decode(batch: &[u8]) -> Option<Batch<Command>> {

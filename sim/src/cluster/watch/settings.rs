@@ -38,11 +38,14 @@ impl Elected {
     pub fn check(&self, format: u16, items: &[Item<Command>]) -> Result<(), Violation> {
         for item in items.iter().filter(|_| format >= CLUSTER_SETTINGS) {
             let carried = match item {
-                Item::Command(Command::CreateMarketWith { default_non_runners, .. }) => *default_non_runners,
+                Item::Command(
+                    Command::CreateMarketWith { default_non_runners, .. }
+                    | Command::CreateFirmMarket { default_non_runners, .. },
+                ) => *default_non_runners,
                 _ => continue,
             };
             // The value of nodes without a ballot, and the first of those with one.
-            let is_elected = carried == NonRunners::Uncovered || self.0.contains(carried.name());
+            let is_elected = carried == NonRunners::Covered || self.0.contains(carried.name());
             ensure!(is_elected, "Settings", "a market is created as {carried}, and elected were {:?}", self.0);
         }
         Ok(())

@@ -33,6 +33,7 @@ pub(super) struct Market {
     id: u64,
     from_ms: u64,
     to_ms: u64,
+    runners: Vec<RunnerId>,
     /// Where the runner's prices move around.
     prices: Vec<usize>,
 }
@@ -42,8 +43,8 @@ impl Market {
         self.id
     }
 
-    pub(super) fn runners(&self) -> u64 {
-        self.prices.len() as u64
+    pub(super) fn runners(&self) -> &[RunnerId] {
+        &self.runners
     }
 }
 
@@ -84,6 +85,9 @@ pub fn work(profile: &Profile, rng: &mut Rng) -> Work {
         repeatable: Vec::new(),
     };
     maker.accounts();
+    if profile.features.matches {
+        maker.matches();
+    }
     maker.lives();
     let surge = maker.traffic();
     maker.oddities();
@@ -153,6 +157,12 @@ impl Maker<'_> {
         }
     }
 
+    /// Sends the day's bets to these runners of the market that the call `id` creates.
+    pub(super) fn trade(&mut self, id: u64, ms: Range<u64>, runners: Vec<RunnerId>) {
+        let prices = runners.iter().map(|_| 60 + self.rng.below(180) as usize).collect();
+        self.markets.push(Market { id, from_ms: ms.start, to_ms: ms.end, runners, prices });
+    }
+
     /// A market from its creation at `from` to its settlement at about `to`.
     fn life(&mut self, place: u64, from: u64, to: u64) {
         let runners = 2 + self.rng.below(4);
@@ -181,8 +191,7 @@ impl Maker<'_> {
         let id = self.operator(from, created);
         let market = MarketId(id);
         self.operator(from + 50, Request::OpenMarket { market });
-        let prices = (0..runners).map(|_| 60 + self.rng.below(180) as usize).collect();
-        self.markets.push(Market { id, from_ms: from, to_ms: to, prices });
+        self.trade(id, from..to, (1..=runners).map(RunnerId).collect());
 
         let span = (to - from).max(1);
         let somewhen = |rng: &mut Rng| from + span / 5 + rng.below(span * 3 / 5 + 1);
@@ -356,7 +365,7 @@ impl Maker<'_> {
             _ => self.rng.between(100, 3_000),
         });
         NewOrder {
-            runner: RunnerId(runner as u64 + 1),
+            runner: market.runners[runner],
             side: if self.rng.percent(50) { Side::Back } else { Side::Lay },
             price: Tick::new(tick).expect("on the ladder").price(),
             size,

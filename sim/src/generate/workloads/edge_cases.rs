@@ -68,8 +68,10 @@ impl Maker<'_> {
     /// of all, for the same reason.
     pub fn extremes(&mut self) {
         let calls = self.steps.iter().filter_map(|step| match &step.what {
+            // The gateway refuses an invalid call on a match before the simulated parts see it.
+            What::Call(call) if matches!(call.request, Request::Match(_)) => None,
             What::Call(call) => Some((step.at / 1_000, call.operator, call.request.clone())),
-            What::Fault(_) => None,
+            What::Act(_) | What::Fault(_) => None,
         });
         let calls: Vec<(u64, bool, Request)> = calls.collect();
         let latest = self.profile.until_ms.saturating_sub(100);
@@ -241,7 +243,7 @@ impl Maker<'_> {
         let Some(market) = self.market(at) else { return };
         let (account, reference): (AccountId, Reference) = (self.account(), self.fresh('b'));
         let beyond = self.rng.below(2) as i64;
-        let runner = RunnerId(1 + self.rng.below(market.runners()));
+        let runner = *self.rng.pick(market.runners());
         let mut order = back(runner, 500, Minor(100 - beyond));
         if self.rng.percent(30) {
             order.side = Side::Lay;

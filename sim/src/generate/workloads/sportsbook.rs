@@ -3,6 +3,7 @@
 use stakehold_actors::{
     api::{Request, sportsbook::BookRequest},
     domain::{
+        matches::MatchAction,
         sportsbook::{
             Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, TicketRequest,
         },
@@ -21,6 +22,8 @@ const FEED_EVERY_MS: u64 = 600;
 const TERMS_EVERY_MS: u64 = 4_000;
 const REOPEN_EVERY_MS: u64 = 1_500;
 const OFFER_EVERY_MS: u64 = 5_000;
+/// How long a match's markets are offered.
+const MATCH_MS: u64 = 6_000;
 
 /// An offered market, from its creation to its settlement.
 struct Race {
@@ -46,8 +49,16 @@ pub fn steps(profile: &Profile, steps: &[Step], rng: &mut Rng) -> Vec<Step> {
     }
     let mut races = Vec::new();
     for (at, call) in plan::calls(steps) {
-        let Request::CreateMarket { definition, .. } = &call.request else { continue };
         let market = MarketId(call.id);
+        let definition = match &call.request {
+            Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } => definition,
+            Request::Match(call) if let MatchAction::Create(fixture) = &call.action => {
+                let definition = fixture.markets[0].define(fixture, None).0;
+                races.push(maker.race(market, &definition, at / 1_000, at / 1_000 + MATCH_MS));
+                continue;
+            }
+            _ => continue,
+        };
         // Plans also have markets that are invalid, or never opened.
         if plan::calls(steps).any(|(_, call)| call.request == Request::OpenMarket { market })
             && (2..=5).contains(&definition.runners.len())
@@ -88,10 +99,11 @@ impl Maker<'_> {
 
     fn race(&mut self, market: MarketId, definition: &MarketDefinition, from_ms: u64, to_ms: u64) -> Race {
         let runners = definition.runners.iter().map(|runner| runner.id);
-        let prices: Vec<_> = runners
-            .map(|runner| (runner, self.rng.between(101, 100 * definition.runners.len() as i64 + 50) as u32))
-            .collect();
-        let has_places = definition.winners == 1 && prices.len() > 2;
+        // Short prices on a match leave no sure profit across its markets.
+        let is_race = definition.event_name != "match";
+        let longest = if is_race { 100 * definition.runners.len() as i64 + 50 } else { 140 };
+        let prices: Vec<_> = runners.map(|runner| (runner, self.rng.between(101, longest) as u32)).collect();
+        let has_places = is_race && definition.winners == 1 && prices.len() > 2;
         let each_way = has_places.then(|| self.place_market(definition, from_ms, to_ms));
         let is_fed = self.rng.percent(80);
         for at in (from_ms + 100..to_ms).step_by(OFFER_EVERY_MS as usize) {

@@ -16,7 +16,7 @@ use stakehold_actors::{
         money::payments::{Flow, PaymentStatus},
         types::AccountId,
     },
-    shell::{Limits, Rules, kernel::Kernel},
+    shell::kernel::Kernel,
 };
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
@@ -35,7 +35,7 @@ use tokio::{
 use crate::{
     books::CONGESTED_AT,
     cluster::{
-        EPOCH_MS, EVEN_PACE, Plug, SimClock, SimEntropy, SimFate,
+        EPOCH_MS, EVEN_PACE, Plug, SimClock, SimEntropy, SimFate, defaults,
         node::tuned_cell,
         provider::{self, PAYERS, SimProvider},
         seam::lock,
@@ -97,8 +97,7 @@ impl Successor<'_> {
             ..HostConfig::new(Cells::new(self.setup.cells).expect("the plan was checked"), [world.node])
         };
         seed_node(&world, &config, cut, catalog).await.map_err(|error| error.to_string())?;
-        let limits =
-            Limits { fallback: Rules { payments: Some(provider::terms()), ..Rules::default() }, ..Limits::default() };
+        let limits = defaults::limits(self.setup);
         let cell = |id, cells| tuned_cell(id, cells, self.setup.tuning.journal);
         let (kernel, _) =
             Kernel::start(world.clone(), config, limits, cell).await.map_err(|error| error.to_string())?;
