@@ -112,11 +112,11 @@ pub struct Oracles {
     money: Money,
     pitches: Pitches,
     purses: Purses,
-    times: Times,
+    times: Option<Times>,
     ledgers: Ledgers,
     journals: BTreeMap<CellId, journal::Reader>,
     exchange: Option<Exchange>,
-    /// Whether I2, I5 and I6 run. Their model of the bets knows no corrections.
+    /// Whether I2 and I5 run. Their model of the bets knows no corrections.
     models_bets: bool,
     tickets: tickets::Census,
     /// Entries of each cell until all of it is looked at.
@@ -134,7 +134,7 @@ impl Oracles {
             money: Money::new(cells),
             pitches: Pitches::default(),
             purses: Purses::default(),
-            times: Times::default(),
+            times: Some(Times::default()),
             ledgers: Ledgers::new(cells),
             journals: BTreeMap::new(),
             exchange: Some(Exchange::new(cells)),
@@ -158,14 +158,16 @@ impl Oracles {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
             self.models_bets &= !matches!(command, Command::Correct(_));
-            if matches!(verdict, Verdict::ApprovalRequired(_))
+            let is_oversight = matches!(verdict, Verdict::ApprovalRequired(_))
                 || matches!(
                     command,
                     Command::Login(_) | Command::Admin(_) | Command::Protect { .. } | Command::OpenCase { .. }
-                )
-            {
-                self.exchange = None;
-            }
+                );
+            self.exchange.take_if(|_| is_oversight);
+            let is_amid_others = matches!(command, Command::Match { .. }) && entry.items.len() > 1;
+            self.times.take_if(|_| {
+                is_oversight || is_amid_others || matches!(command, Command::Resting { .. } | Command::Correct(_))
+            });
         }
     }
 
@@ -181,8 +183,10 @@ impl Oracles {
         self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;
+        if let Some(times) = &mut self.times {
+            times.entry(books, &facts)?;
+        }
         if self.models_bets {
-            self.times.entry(books, &facts)?;
             self.pitches.entry(books, &facts)?;
             i2_cover::entry(books, &facts, &self.pitches)?;
             self.purses.entry(books, &facts, &self.pitches)?;

@@ -7,7 +7,7 @@ use stakehold_common::config::keys::KEYS;
 use super::{checks::requests::FINAL_AFTER_MS, provider};
 use crate::plan::Setup;
 
-const RESULT_REST_S: u32 = 1;
+pub(super) const RESULT_REST_S: u32 = 1;
 
 pub(super) fn limits(setup: &Setup) -> Limits {
     let defaults = KEYS.iter().filter_map(|key| Some((key.path.to_owned(), key.default?.to_owned())));

@@ -4,7 +4,7 @@
 //! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
-//! - Elastic clusters: `members`, `operator`, `aimed`. Backups: `shipper`. Payments: `payers`. Staff: `acts`.
+//! - Elastic clusters: `members`, `operator`, `aimed`. Backups: `shipper`, `recover_group`. Payments: `payers`. Staff: `acts`.
 //! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `encryption`, `majority_loss`,
 //!   `missing_files`, `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
@@ -38,6 +38,7 @@ mod missing_files;
 mod only_replica;
 mod operator;
 mod payers;
+mod recover_group;
 mod sampling;
 mod service;
 mod settings;

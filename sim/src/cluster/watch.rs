@@ -270,6 +270,11 @@ impl Watch {
         self.trace.borrow_mut()
     }
 
+    /// Counts a mark that no node reaches itself.
+    pub(super) fn mark(&self, name: &'static str) {
+        *self.marks.borrow_mut().entry(name).or_default() += 1;
+    }
+
     pub(crate) fn violated(&self, violation: Violation) {
         self.note("violation", self.node.get(), &[xxh3_64(violation.message.as_bytes())], || violation.to_string());
         self.violations.borrow_mut().push(violation);

@@ -19,6 +19,8 @@ pub struct Features {
     pub approvals: bool,
     /// Limits, time-outs and exclusions.
     pub protection: bool,
+    /// The operator tries `recover-group`.
+    pub lost_majorities: bool,
 }
 
 impl Features {
@@ -34,6 +36,7 @@ impl Features {
             registrations: or_drawn(self.registrations),
             approvals: or_drawn(self.approvals),
             protection: or_drawn(self.protection),
+            lost_majorities: or_drawn(self.lost_majorities),
         }
     }
 }

@@ -141,6 +141,7 @@ impl Profile {
         (self.accounts, self.markets) = (self.accounts.min(12), self.markets.min(3));
         (self.rate, self.surge) = (self.rate.clamp(40, 80), self.surge.min(5));
         self.groups = self.groups.or(self.backup.then_some(1));
+        self.tuning.votes |= rng.percent(25);
     }
 
     /// Cells take in so many calls, with a queue in the proportion of a real node's. In a shorter one the rest of a

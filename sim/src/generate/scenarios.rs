@@ -520,6 +520,7 @@ fn beyond_repair(rng: &mut Rng) -> Profile {
     Profile {
         nodes: *rng.pick(&[3, 4, 5]),
         faults: vec![Kind::WipeMost],
+        features: Features { lost_majorities: true, ..Features::default() },
         // Once.
         fault_rate: 0,
         until_ms: 12_000,

@@ -58,6 +58,10 @@ pub enum Act {
     Recover {
         account: AccountId,
     },
+    /// Runs `recover-group` on copies of these nodes' disks.
+    RecoverGroup {
+        survivors: Vec<u16>,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

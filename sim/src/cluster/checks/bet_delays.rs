@@ -1,7 +1,7 @@
 //! Tracks each market's bet delays over time. An order must carry the market and cancel epochs from a full delay before
 //! its commit, and its deadline is extended by exactly that delay (architecture, section 2, step 1).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     cell::Cell,
@@ -30,6 +30,8 @@ pub struct Delays {
     stands: BTreeMap<CellId, (usize, Vec<Stand>)>,
     /// The bet delays of each market in each of its epochs, in milliseconds, and since when, in virtual microseconds.
     epochs: BTreeMap<(MarketId, u64), Vec<(u64, u64)>>,
+    /// Their orders reach the log at once, and the cell serves the delay. No plan changes that.
+    firm: BTreeSet<MarketId>,
     /// By so many thousandths nodes' timers may run too fast.
     pub drift: u64,
     /// Whether replicas are now and then made to apply late.
@@ -87,7 +89,9 @@ impl Delays {
         // One that its market's change has ended under the last leader serves the new delay under the next.
         // This allows that to any order whose epoch is over: none of those can be accepted.
         let epochs = self.epochs.range((market, admission.epoch)..=(market, admission.epoch + 1));
-        let delays = epochs.flat_map(|(_, delays)| delays).copied();
+        let before_the_log =
+            |&(since_us, ms): &(u64, u64)| (since_us, if self.firm.contains(&market) { 0 } else { ms });
+        let delays = epochs.flat_map(|(_, delays)| delays).map(before_the_log);
         let delays: Vec<(u64, u64)> = delays.chain(first).collect();
         if delays.is_empty() {
             return Err("its market has not been so yet".into());
@@ -162,6 +166,9 @@ impl Delays {
             let Some(now) = Stand::of(cell, stand.market) else { continue };
             let changed = std::mem::replace(stand, now) != now || nth >= known;
             if changed {
+                self.firm.extend(
+                    cell.market(now.market).is_some_and(|market| market.delay_rules().firm).then_some(now.market),
+                );
                 let delays = self.epochs.entry((now.market, now.epoch)).or_default();
                 if delays.last().is_none_or(|(_, last)| *last != now.delay_ms) {
                     delays.push((now_us, now.delay_ms));

@@ -46,6 +46,8 @@ struct Share {
     /// What it asks for may be where nobody answers just now: that is called busy, too, for [`MISSING_MS`], however much
     /// room there is.
     looks_back: bool,
+    /// A score is busy while one of its markets pays out.
+    is_score: bool,
     calls: usize,
     orders: Vec<OrderKey>,
     /// [`Room::others_done`] when it came.
@@ -65,7 +67,14 @@ impl Share {
         };
         let orders = instructions_of(request).iter().map(Instruction::key).collect();
         let order = is_order(request) || ticket_of(request).is_some();
-        Self { order, looks_back: looks_back(request), calls, orders, others_done }
+        Self {
+            order,
+            looks_back: looks_back(request),
+            is_score: matches!(request, Request::Match(_)),
+            calls,
+            orders,
+            others_done,
+        }
     }
 }
 
@@ -128,7 +137,7 @@ impl Room {
         }
         let Err(ApiError::Busy { retry_after_ms }) = answer else { return Ok(()) };
         let missing = own.looks_back && *retry_after_ms == MISSING_MS;
-        if self.most == 0 || missing || own.orders.iter().any(congested) {
+        if self.most == 0 || missing || own.is_score || own.orders.iter().any(congested) {
             return Ok(());
         }
         let under_way = |order: bool| -> usize {

@@ -629,7 +629,8 @@ impl Asked {
     /// Something was committed that is no order.
     fn command(&mut self, command: &Command, verdict: &Verdict) -> Result<(), &'static str> {
         let said = self.said.get_mut(&words(command)).ok_or(UNASKED)?;
-        said.committed += 1;
+        // The leader proposes prices again if others have changed during their test.
+        said.committed += u64::from(!matches!((command, verdict), (Command::Tested { .. }, Verdict::Busy)));
         if counts(command) && said.committed > said.asked {
             return Err("it was done more often than it was asked for");
         }

@@ -69,6 +69,10 @@ impl Run {
 
     /// Returns whether the act stays open.
     fn try_act(&mut self, open: &mut Open) -> bool {
+        if let Act::RecoverGroup { survivors } = &open.planned.act {
+            self.recover_group(survivors);
+            return false;
+        }
         (open.tries, open.next_us) = (open.tries + 1, self.now + RETRY_US);
         if open.task.is_none() {
             self.acts.count += 1;
@@ -88,6 +92,7 @@ impl Run {
             if let Task::Call(_, request) = &task {
                 self.clients.note_unanswered(self.now, request);
                 self.watch.asked(|asked| asked.hear(0, request, good_until, self.now));
+                self.watch.overdue(|overdue| overdue.hear(request, self.now + PATIENCE_MS * 1_000));
             }
             let is_answered = open.is_answered.clone();
             life.spawn(|exchange| async move {

@@ -4,9 +4,9 @@
 //! Its calls reach every running node, whatever the links between the nodes. [`store`] adds the store's faults, and
 //! [`restores`] has the checks. With payments, [`successor`] runs each restored exchange.
 
-mod restores;
+pub(super) mod restores;
 mod store;
-mod successor;
+pub(super) mod successor;
 
 use std::{
     sync::{Arc, Mutex, atomic::Ordering},

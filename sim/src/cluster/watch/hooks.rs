@@ -57,7 +57,7 @@ impl Hooks for Watch {
             }
             _ => {}
         }
-        *self.marks.borrow_mut().entry(name).or_default() += 1;
+        self.mark(name);
     }
 
     fn sealed(&self, key: KeyId, nonce: [u8; 24]) {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::{
-    domain::{command::Command, format::CLUSTER_SETTINGS, listing::options::NonRunners},
+    domain::{command::Command, listing::options::NonRunners},
     shell::settings::InForce,
 };
 use stakehold_raft::{
@@ -13,13 +13,17 @@ use stakehold_raft::{
     replica::{Batch, Item},
 };
 
-use crate::oracles::{Violation, ensure};
+use crate::{
+    cluster::defaults::RESULT_REST_S,
+    oracles::{Violation, ensure},
+};
 
 pub(in crate::cluster) const SETTING: &str = "default_non_runners";
+pub(in crate::cluster) const REST: &str = "result_rest_s";
 
-/// Every value that has been in force.
+/// Every setting and value that has been in force.
 #[derive(Default)]
-pub(super) struct Elected(BTreeSet<String>);
+pub(super) struct Elected(BTreeSet<(String, String)>);
 
 impl Elected {
     /// An entry of the meta cell.
@@ -29,24 +33,24 @@ impl Elected {
             if let Item::Command(MetaOr::Meta(MetaCommand::Put { space, value, .. })) = item
                 && space == "settings"
             {
-                self.0.extend(plain::read::<InForce>(&value).map(|in_force| in_force.values.text(SETTING).to_owned()));
+                self.0.extend(plain::read::<InForce>(&value).into_iter().flat_map(|in_force| in_force.values.0));
             }
         }
     }
 
-    /// Below that format, each node uses its own settings.
-    pub fn check(&self, format: u16, items: &[Item<Command>]) -> Result<(), Violation> {
-        for item in items.iter().filter(|_| format >= CLUSTER_SETTINGS) {
-            let carried = match item {
+    pub fn check(&self, items: &[Item<Command>]) -> Result<(), Violation> {
+        for item in items {
+            // The nodes without a ballot use the last value, and the others begin with it.
+            let (name, value, usual) = match item {
                 Item::Command(
                     Command::CreateMarketWith { default_non_runners, .. }
                     | Command::CreateFirmMarket { default_non_runners, .. },
-                ) => *default_non_runners,
+                ) => (SETTING, default_non_runners.name().to_owned(), NonRunners::Covered.name().to_owned()),
+                Item::Command(Command::Resting { rest_s, .. }) => (REST, rest_s.to_string(), RESULT_REST_S.to_string()),
                 _ => continue,
             };
-            // The value of nodes without a ballot, and the first of those with one.
-            let is_elected = carried == NonRunners::Covered || self.0.contains(carried.name());
-            ensure!(is_elected, "Settings", "a market is created as {carried}, and elected were {:?}", self.0);
+            let is_elected = value == usual || self.0.contains(&(name.to_owned(), value.clone()));
+            ensure!(is_elected, "Settings", "a command has {value} as `{name}`, and elected were {:?}", self.0);
         }
         Ok(())
     }

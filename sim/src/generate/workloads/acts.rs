@@ -58,6 +58,9 @@ pub fn add_to(steps: &mut Vec<Step>, profile: &Profile, rng: &mut Rng) {
     if features.protection {
         maker.protection();
     }
+    if features.lost_majorities {
+        maker.lost_majorities();
+    }
     steps.extend(maker.added);
 }
 
@@ -176,6 +179,14 @@ impl Maker<'_> {
             let (amount, reference) = (Minor(self.rng.between(1, 4_000)), self.reference(PAYMENT_PREFIX));
             let request = Request::Payment(PaymentRequest::Begin { account, flow, amount, reference });
             self.act(at, Actor::Account(account), Act::Call(request));
+        }
+    }
+
+    fn lost_majorities(&mut self) {
+        for at in [self.somewhen(), self.somewhen(), self.profile.until_ms.saturating_sub(100)] {
+            let chance = *self.rng.pick(&[40, 70]);
+            let survivors = Vec::from_iter((1..=self.profile.nodes).filter(|_| self.rng.percent(chance)));
+            self.act(at, Actor::Operator, Act::RecoverGroup { survivors });
         }
     }
 

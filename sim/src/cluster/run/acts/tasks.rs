@@ -159,6 +159,7 @@ impl Task {
                 let [enlist, register] = [PersonAction::Enlist(mark), register].map(LoginAction::Person);
                 Self::Logins(account, vec![LoginAction::ClaimName(name), enlist, register])
             }
+            Act::RecoverGroup { .. } => return None,
             Act::Recover { account } => {
                 let code = Digest([number as u8; 32]);
                 let steps = [PersonAction::BeginRecovery(code), PersonAction::Recover { code, password: hash(1) }];

@@ -148,16 +148,26 @@ impl Committed {
                 ensure!(found >= *promised, "Backup", "{id} has {found} postings at {at}, and had {promised} before");
             }
         }
-        let deposited = |cut: &Cut<WithMeta<Cell>>| cells(cut).map(|cell| cell.totals().external).sum::<i128>();
-        let (before, hold) = (deposited(&cut), Hold { cluster: String::new(), at });
-        recovery::prepare(&mut cut, latest.as_ref(), &hold, at + 60_000, &[]).map_err(violation)?;
-        ensure!(deposited(&cut) == before, "Backup", "preparing the cut at {at} has paid money in or out");
-        for market in cells(&cut).flat_map(|cell| cell.market_ids().filter_map(|id| cell.market(id))) {
-            let is_empty =
-                market.book().runners.iter().all(|runner| runner.to_back.is_empty() && runner.to_lay.is_empty());
-            let is_safe = market.status() == MarketStatus::Closed || market.status() != MarketStatus::Open && is_empty;
-            ensure!(is_safe, "Backup", "{} is open or has unmatched orders after a restore to {at}", market.id());
-        }
+        check_prepared(&mut cut, latest.as_ref(), &Hold { cluster: String::new(), at }, at + 60_000)?;
         Ok(cut)
     }
+}
+
+/// Prepares the cut for a new cluster, which must move no money in or out, and leave nothing to bet on.
+pub fn check_prepared(
+    cut: &mut Cut<WithMeta<Cell>>,
+    latest: Option<&Cut<WithMeta<Cell>>>,
+    hold: &Hold,
+    now: Stamp,
+) -> Result<(), Violation> {
+    let deposited = |cut: &Cut<WithMeta<Cell>>| cells(cut).map(|cell| cell.totals().external).sum::<i128>();
+    let (before, at) = (deposited(cut), hold.at);
+    recovery::prepare(cut, latest, hold, now, &[]).map_err(violation)?;
+    ensure!(deposited(cut) == before, "Backup", "preparing the cut at {at} has paid money in or out");
+    for market in cells(cut).flat_map(|cell| cell.market_ids().filter_map(|id| cell.market(id))) {
+        let is_empty = market.book().runners.iter().all(|runner| runner.to_back.is_empty() && runner.to_lay.is_empty());
+        let is_safe = market.status() == MarketStatus::Closed || market.status() != MarketStatus::Open && is_empty;
+        ensure!(is_safe, "Backup", "{} is open or has unmatched orders after a restore to {at}", market.id());
+    }
+    Ok(())
 }

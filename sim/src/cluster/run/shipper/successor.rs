@@ -22,7 +22,7 @@ use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
     backup::{Catalog, Cut},
     disk::MemDisk,
-    host::seed_node,
+    host::{Volumes, seed_node_from},
     meta::WithMeta,
     seam::World,
     timer,
@@ -52,43 +52,60 @@ const GREEDY_ROUNDS: u64 = 4;
 const ROUNDS_MAX: u64 = 400;
 
 #[derive(Clone, Copy)]
-pub(super) struct Successor<'a> {
+pub struct Successor<'a> {
     pub setup: &'a Setup,
     pub provider: &'a SimProvider,
 }
 
+/// Runs a task on a thread and a runtime of its own, since the watch of this thread follows the old cluster.
+pub fn apart<T: Send, F: Future<Output = Result<T, Violation>>>(
+    setup: &Setup,
+    seed: u64,
+    task: impl FnOnce() -> F + Send,
+) -> Result<T, Violation> {
+    let mistake = setup.mistake.as_deref().and_then(catalogue::find).map(|exhibit| exhibit.name);
+    let run = || {
+        let mut builder = Builder::new_current_thread();
+        builder.enable_time().start_paused(true).rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()));
+        let runtime = builder.build().expect("a runtime without I/O can always be made");
+        // That seed decides only whether limits are in miniature, which must be as in the old cluster.
+        let limits = u64::from(!setup.tuning.miniature);
+        hooks::with(limits, mistake, 0, Rng::new(seed), || runtime.block_on(task()))
+    };
+    thread::scope(|scope| scope.spawn(run).join()).unwrap_or_else(|panic| Err(Violation::of_panic(&*panic)))
+}
+
+/// A node with an empty disk and no peers.
+pub fn lone_world(seed: u64, now_us: u64) -> World {
+    World {
+        node: NodeId(1),
+        clock: Arc::new(SimClock::new(now_us, Instant::now(), Arc::default(), EVEN_PACE)),
+        entropy: Arc::new(SimEntropy { seed, drawn: 0.into() }),
+        disk: Arc::new(MemDisk::new(seed).boot()),
+        net: Arc::new(Plug::default()),
+        fate: Arc::new(SimFate::default()),
+    }
+}
+
 impl Successor<'_> {
-    /// On a thread of its own, since the watch of this one follows the old cluster.
     pub fn run(self, at: u64, cut: &Cut<WithMeta<Cell>>, catalog: &Catalog) -> Result<(), Violation> {
         let seed = rng::of(self.setup.choices, &[0x5CC5, at]);
-        let mistake = self.setup.mistake.as_deref().and_then(catalogue::find).map(|exhibit| exhibit.name);
-        let run = || {
-            let mut builder = Builder::new_current_thread();
-            builder.enable_time().start_paused(true).rng_seed(RngSeed::from_bytes(&seed.to_le_bytes()));
-            let runtime = builder.build().expect("a runtime without I/O can always be made");
-            // That seed decides only whether limits are in miniature, which must be as in the old cluster.
-            let limits = u64::from(!self.setup.tuning.miniature);
-            hooks::with(limits, mistake, 0, Rng::new(seed), || runtime.block_on(self.operate(seed, cut, catalog)))
-        };
-        let outcome =
-            thread::scope(|scope| scope.spawn(run).join()).unwrap_or_else(|panic| Err(Violation::of_panic(&*panic)));
+        let outcome = apart(self.setup, seed, || self.operate(seed, cut, catalog));
         outcome.map_err(|found| Violation::new(found.oracle, format!("after a restore to {at}, {}", found.message)))
     }
 
-    async fn start(self, seed: u64, cut: &Cut<WithMeta<Cell>>, catalog: &Catalog) -> Result<(Kernel, World), String> {
+    async fn start(
+        self,
+        seed: u64,
+        cut: &Cut<WithMeta<Cell>>,
+        volumes: &impl Volumes,
+    ) -> Result<(Kernel, World), String> {
         let now_ms = cut.iter().map(|replica| replica.stamp()).fold(self.provider.now_ms.load(Relaxed), u64::max);
-        let world = World {
-            node: NodeId(1),
-            clock: Arc::new(SimClock::new((now_ms - EPOCH_MS) * 1_000, Instant::now(), Arc::default(), EVEN_PACE)),
-            entropy: Arc::new(SimEntropy { seed, drawn: 0.into() }),
-            disk: Arc::new(MemDisk::new(seed).boot()),
-            net: Arc::new(Plug::default()),
-            fate: Arc::new(SimFate::default()),
-        };
+        let world = lone_world(seed, (now_ms - EPOCH_MS) * 1_000);
         let config = HostConfig {
             extra: vec![CellId::META],
             groups: Some(1),
-            format: self.setup.knows,
+            format: stakehold_actors::domain::format::NEWEST,
             oldest_format: stakehold_actors::domain::format::OLDEST_SERVED,
             found: false,
             congested_at: CONGESTED_AT,
@@ -96,7 +113,7 @@ impl Successor<'_> {
             reserve_bytes: 0,
             ..HostConfig::new(Cells::new(self.setup.cells).expect("the plan was checked"), [world.node])
         };
-        seed_node(&world, &config, cut, catalog).await.map_err(|error| error.to_string())?;
+        seed_node_from(&world, &config, cut, volumes).await.map_err(|error| error.to_string())?;
         let limits = defaults::limits(self.setup);
         let cell = |id, cells| tuned_cell(id, cells, self.setup.tuning.journal);
         let (kernel, _) =
@@ -104,9 +121,9 @@ impl Successor<'_> {
         Ok((kernel, world))
     }
 
-    async fn operate(self, seed: u64, cut: &Cut<WithMeta<Cell>>, catalog: &Catalog) -> Result<(), Violation> {
+    pub async fn operate(self, seed: u64, cut: &Cut<WithMeta<Cell>>, volumes: &impl Volumes) -> Result<(), Violation> {
         let (Kernel { host, exchange }, world) =
-            self.start(seed, cut, catalog).await.map_err(|why| Violation::new("Backup", why))?;
+            self.start(seed, cut, volumes).await.map_err(|why| Violation::new("Backup", why))?;
         let provider = SimProvider::new(lock(&self.provider.books).clone(), seed);
         let driver = provider.driver(exchange.clone());
         tokio::spawn(driver.clone().run());
