@@ -107,10 +107,11 @@ impl Pitches {
         let format = self.formats.entry(facts.entry.cell).or_default();
         for (number, ((item, outcome), first)) in answers.enumerate() {
             *format = facts.format_by(number).max(*format);
-            if *first
-                && let Item::Command(Command::RemoveRunner { market, runner, factor, .. }) = item
-                && matches!(outcome, Outcome::Verdict(Verdict::Done))
-            {
+            let done = match (item, outcome) {
+                (Item::Command(command), Outcome::Verdict(Verdict::Done)) if *first => Some(command),
+                _ => facts.approved.iter().find(|(item, _)| *item == number).map(|(_, approval)| &approval.command),
+            };
+            if let Some(Command::RemoveRunner { market, runner, factor, .. }) = done {
                 steps.entry(*market).or_default().removals.push((*runner, *factor, *format));
             }
         }

@@ -10,7 +10,10 @@ use stakehold_actors::{
     domain::{
         cell::Cell,
         command::{Admission, Command, Effect, Fund, Message, OrderKey, Verdict},
-        format,
+        oversight::{
+            admin::ActOutcome,
+            protection::ProtectionChange::{Exclude, TimeOut},
+        },
         types::{AccountId, MarketId, OrderId},
     },
 };
@@ -27,7 +30,7 @@ use crate::{
     books::{Books, Entry},
     cluster::EPOCH_MS,
     oracles::Violation,
-    table::Table,
+    table::{Set, Table},
 };
 
 /// What ends the orders that are on their way.
@@ -41,8 +44,7 @@ enum Cause {
 /// When that was, in virtual microseconds.
 #[derive(Clone, Copy, Debug)]
 struct Moment {
-    /// None in a format that does not remember it.
-    stamped_us: Option<u64>,
+    stamped_us: u64,
     committed_us: u64,
 }
 
@@ -64,6 +66,8 @@ pub struct Calls {
     last: Table<Cause, Moment>,
     epochs: Table<MarketId, u64>,
     newest: Table<CellId, OrderId>,
+    /// The orders that have entered a firm delay.
+    delayed: Set<OrderKey>,
     /// Since when a follower has applied more than the cell's leader, who has told no client of that yet.
     leader_behind: Table<CellId, u64>,
 }
@@ -101,7 +105,12 @@ impl Calls {
             // A verdict is told again when a second funding comes for it.
             Effect::OrderDecided { key, outcome: Ok(view), .. } if Some(&view.order) > self.newest.get(&entry.cell) => {
                 self.newest.insert(entry.cell, view.order);
-                self.accepted(key, entry.cell)
+                // No cancel ends an order in a firm delay.
+                let (causes, was_delayed) = (causes(key, entry.cell), self.delayed.swap_remove(key));
+                self.accepted(key, if was_delayed { &causes[..1] } else { &causes })
+            }
+            Effect::OrderDelayed { key, .. } if self.delayed.insert(key.clone()) => {
+                self.accepted(key, &causes(key, entry.cell))
             }
             _ => Ok(()),
         });
@@ -119,10 +128,10 @@ impl Calls {
         self.times.get(&OrderKey { index: 0, ..key.clone() }).copied()
     }
 
-    fn accepted(&self, key: &OrderKey, cell: CellId) -> Result<(), Violation> {
+    fn accepted(&self, key: &OrderKey, causes: &[Cause]) -> Result<(), Violation> {
         let Some(Times { taken_in_us, .. }) = self.times_of(key) else { return Ok(()) };
-        for cause in causes(key, cell) {
-            let stamped_us = self.last.get(&cause).and_then(|moment| moment.stamped_us);
+        for cause in causes {
+            let stamped_us = self.last.get(cause).map(|moment| moment.stamped_us);
             if let Some(at_us) = stamped_us.filter(|at_us| *at_us > taken_in_us + GRAIN_MS * 1_000) {
                 let message =
                     format!("{key:?} was taken in at {taken_in_us} us, and is accepted after {cause:?} at {at_us} us");
@@ -150,16 +159,18 @@ impl Calls {
     }
 
     fn note_causes(&mut self, entry: &Entry<'_>, cell: &Cell, now_us: u64) {
-        let is_raised = entry.items.iter().any(|item| matches!(item, Item::Command(Command::Raise { .. })));
-        let is_dated = cell.format() >= format::DATES_INTERRUPTIONS && !is_raised;
-        let stamped_us = is_dated.then(|| entry.stamp.saturating_sub(EPOCH_MS) * 1_000);
+        let stamped_us = entry.stamp.saturating_sub(EPOCH_MS) * 1_000;
         let mut note = |cause| {
             self.last.insert(cause, Moment { stamped_us, committed_us: now_us });
         };
         let everywhere = |account| Cause::CancelEverywhere(account, entry.cell);
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             match (item, outcome) {
-                (_, Outcome::Verdict(Verdict::Refused(_) | Verdict::Busy)) => {}
+                (_, Outcome::Verdict(Verdict::Refused(_) | Verdict::Busy | Verdict::ApprovalRequired(_))) => {}
+                (Item::Command(command), _) if let Some(account) = barred_by(command) => note(everywhere(account)),
+                (_, Outcome::Verdict(Verdict::Decided(approval))) if approval.outcome == ActOutcome::Done => {
+                    barred_by(&approval.command).map(everywhere).into_iter().for_each(&mut note);
+                }
                 (&Item::Command(Command::CancelAll { account, market }), _) => note(Cause::CancelAll(account, market)),
                 (&Item::Command(Command::CancelEverywhere { account }), _) => note(everywhere(account)),
                 (Item::Deliver(delivery), Outcome::Receipt(receipt)) => {
@@ -187,6 +198,14 @@ impl Calls {
                 _ => {}
             }
         }
+    }
+}
+
+fn barred_by(command: &Command) -> Option<AccountId> {
+    if let Command::Protect { account, change: TimeOut { .. } | Exclude { .. } } = *command {
+        Some(account)
+    } else {
+        None
     }
 }
 

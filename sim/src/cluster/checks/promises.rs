@@ -39,7 +39,7 @@ pub struct Promises {
     references: Set<(CellId, Option<AccountId>, Reference)>,
     results: Results,
     balances: Balances,
-    bars: Bars,
+    pub bars: Bars,
     four_eyes: FourEyes,
     pub meetings: Meetings,
 }

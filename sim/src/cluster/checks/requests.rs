@@ -14,6 +14,7 @@ use stakehold_actors::{
     domain::{
         command::{Command, Effect, Fund, IndexedReplacement, Instruction, OrderKey, Replacement, Verdict},
         format,
+        matches::MatchAction,
         ordering::{batch::Amendment, order_details::OrderRefs},
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
@@ -340,6 +341,9 @@ pub fn words(command: &Command) -> Words {
 fn counts(command: &Command) -> bool {
     if sportsbook::overwrites(command) {
         return true;
+    }
+    if let Command::Match { call, .. } = command.bare() {
+        return matches!(call.action, MatchAction::Open | MatchAction::Suspend | MatchAction::TurnInPlay { .. });
     }
     if let Command::Amend(call) = command {
         return call.reference.is_none()

@@ -91,8 +91,7 @@ impl Run {
             self.watch.books(|books| task.event(books)).into_iter().for_each(|event| self.clients.leave_out(event));
             if let Task::Call(_, request) = &task {
                 self.clients.note_unanswered(self.now, request);
-                self.watch.asked(|asked| asked.hear(0, request, good_until, self.now));
-                self.watch.overdue(|overdue| overdue.hear(request, self.now + PATIENCE_MS * 1_000));
+                self.note_request(0, request, good_until, PATIENCE_MS);
             }
             let is_answered = open.is_answered.clone();
             life.spawn(|exchange| async move {

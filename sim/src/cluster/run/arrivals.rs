@@ -1,5 +1,6 @@
 //! Delivers frames, connection events and client requests to the nodes between windows.
 
+use stakehold_actors::api::Request;
 use stakehold_raft::seam::Class;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -91,14 +92,18 @@ impl Run {
         }
         if let Some(serves) = serves {
             self.clients.is_served(ask.attempt, serves);
-            self.watch.asked(|asked| asked.hear(ask.attempt, &ask.request, good_until, self.now));
-            // Where a queue holds many rounds, the log does not tell when something was taken in.
-            if !self.setup.is_narrow() {
-                let until_us = self.now + ask.patience_ms * 1_000;
-                self.watch.overdue(|overdue| overdue.hear(&ask.request, until_us));
-            }
+            self.note_request(ask.attempt, &ask.request, good_until, ask.patience_ms);
         } else {
             self.clients.refused(self.now, ask.attempt);
+        }
+    }
+
+    /// Tells the oracles that a node has got a request.
+    pub(super) fn note_request(&self, attempt: u64, request: &Request, good_until: u64, patience_ms: u64) {
+        self.watch.asked(|asked| asked.hear(attempt, request, good_until, self.now));
+        // Where a queue holds many rounds, the log does not tell when something was taken in.
+        if !self.setup.is_narrow() {
+            self.watch.overdue(|overdue| overdue.hear(request, self.now + patience_ms * 1_000));
         }
     }
 }

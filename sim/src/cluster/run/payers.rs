@@ -93,7 +93,12 @@ impl Run {
     /// Returns what it still waits for, in a sentence.
     pub(super) fn check_payments(&self) -> Option<String> {
         let provider = &self.payers.as_ref()?.provider;
-        if let Some(payment) = self.payments().iter().find(|payment| payment.status.is_unfinished()) {
+        let is_held = |payment: &PaymentView| {
+            payment.flow == Flow::Withdrawal && self.watch.holds_withdrawals(payment.id.account)
+        };
+        if let Some(payment) =
+            self.payments().iter().find(|payment| payment.status.is_unfinished() && !is_held(payment))
+        {
             return Some(format!("{payment:?} has not ended"));
         }
         let ours =

@@ -1,6 +1,6 @@
 //! At rest, an account's money follows from its payments, its bets as it reads them, and the last results.
 //!
-//! The sum is a range. It allows for the rounding of each market and ticket, for a discount that began during a market,
+//! The sum is a range. It allows for the rounding of each fill, market and ticket, for a discount that began during a market,
 //! and for winnings that have repaid a write-off.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use stakehold_actors::domain::{
     money::{ledger::Account, payments::PaymentStatus},
     oversight::corrections::Fix,
     sportsbook::{LegResult, Ticket, TicketStatus},
-    types::{AccountId, Side},
+    types::{AccountId, MarketId, Side},
 };
 
 use super::{Deed, football::Fate, results::Results};
@@ -19,6 +19,7 @@ use crate::{
     books::{Books, final_tickets},
     cluster::provider::payments_of,
     oracles::{Violation, ensure, facts::Facts},
+    table::Table,
 };
 
 #[derive(Debug, Default)]
@@ -28,6 +29,7 @@ pub struct Balances {
     written_off: BTreeMap<AccountId, i64>,
     /// The highest so far, in basis points.
     discounts: BTreeMap<AccountId, u32>,
+    fills: Table<(MarketId, AccountId), u32>,
     /// Whether staff have corrected anything, which may have voided a leg.
     has_corrections: bool,
 }
@@ -61,8 +63,9 @@ impl Balances {
         }
     }
 
-    /// A write-off names no amount, so that is read from the ledger.
     pub fn hear(&mut self, facts: &Facts<'_>, deeds: &[Deed<'_>]) {
+        facts.fills.iter().for_each(|fill| *self.fills.entry((fill.market, fill.account)).or_default() += 1);
+        // A write-off names no amount, so that is read from the ledger.
         for deed in deeds {
             let Command::Correct(correction) = deed.command else { continue };
             let Fix::WriteOff { account, .. } = correction.fix else { continue };
@@ -144,7 +147,8 @@ impl Balances {
                 });
                 let Some(net) = nets.reduce(|sum, net| sum + net) else { continue };
                 let commission = net.max(0.0) * f64::from(market.definition().commission_bp) / 10_000.0;
-                due.add(market.id(), net - commission - 2.0, net - commission * (1.0 - discount) + 1.0);
+                let rounding = f64::from(1 + self.fills[&(market.id(), account)]);
+                due.add(market.id(), net - commission - rounding, net - commission * (1.0 - discount) + rounding);
             }
         }
         let tickets = [home.tickets(account, None, u32::MAX), final_tickets(home, account, None, u32::MAX)];

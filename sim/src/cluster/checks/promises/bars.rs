@@ -48,6 +48,11 @@ impl Bars {
         Ok(())
     }
 
+    /// For longer than any run.
+    pub fn holds_withdrawals(&self, account: AccountId) -> bool {
+        self.recovered.contains(&account)
+    }
+
     fn needs_identity(&self, account: AccountId, gate: Gate) -> bool {
         self.unverified.get(&account).is_some_and(|gates| gates.has(gate))
     }
