@@ -185,6 +185,14 @@ pub const ELASTIC_MARKS: &[Mark] = &[
     mark("split.snapshot_deferred", "A snapshot waits until the group that has split off is durable."),
 ];
 
+/// What `recover-group` can come to. The simulator counts these itself.
+#[rustfmt::skip]
+pub const RECOVERY_MARKS: &[Mark] = &[
+    mark("recover.not_needed", "Every group has a majority among the survivors."),
+    mark("recover.refused", "The survivors do not add up to a whole exchange."),
+    mark("recover.without_a_majority", "A new cluster is made although a group has lost its majority."),
+];
+
 /// What only the `settings` scenario can reach.
 pub const SETTINGS_MARKS: &[Mark] =
     &[mark("settings.changed", "The storage nodes agree on another value of a setting.")];
@@ -211,6 +219,7 @@ pub const SELDOM: &[Mark] = &[
     mark("busy.queue_full", "A command or a message is refused as if too much waited."),
     mark("actor.passivated_at_once", "Actors are put to sleep as soon as they have nothing to do."),
     mark("accounts.asked_for_few", "Each cell is asked for about half of its part of a page of accounts."),
+    mark("work.dear_read", "A read takes so much processor time that its account's next ones wait."),
     mark("gateway.answer_lost", "The answer of another node is lost, and the gateway asks again."),
     mark("fund.answer_lost", "That money is on its way is not heard, and it is sent again."),
     mark("feed.image_at_once", "Whoever follows a market gets the whole book in place of the next change."),

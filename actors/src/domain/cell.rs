@@ -472,7 +472,7 @@ impl Cell {
                 ctx.mandate.rest_s = Some(rest_s);
                 self.dispatch(*command, ctx)
             }
-            Command::Tested { test, command } if self.is_outdated(&test, &command) => Ok(Verdict::Busy),
+            Command::Tested { test, command } if self.is_outdated(&test, &command) => Err(Refusal::Busy),
             Command::Tested { test, command } => {
                 ctx.mandate.conflicts = Some(test.conflicts);
                 self.dispatch(*command, ctx)

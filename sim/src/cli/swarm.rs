@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cluster::{coverage, meetings},
-    marks::{ELASTIC_MARKS, MARKS, Mark, SETTINGS_MARKS},
+    marks::{ELASTIC_MARKS, MARKS, Mark, RECOVERY_MARKS, SETTINGS_MARKS},
     overlay,
 };
 
@@ -110,6 +110,7 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
     let wanted = match args.what.scenario.as_str() {
         "elastic" => ELASTIC_MARKS,
         "settings" => SETTINGS_MARKS,
+        "recovery" => RECOVERY_MARKS,
         _ => MARKS,
     };
     let mut totals = Totals { wanted, ..Totals::default() };

@@ -19,6 +19,7 @@ use stakehold_actors::{
             ledger::Account,
             payments::{Currency, Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Terms},
         },
+        oversight::admin::{Actor, AdminCommand, AdminRequest},
         types::{AccountId, Minor, Reference},
     },
     shell::{
@@ -189,4 +190,10 @@ pub async fn begin(exchange: &Arc<Exchange>, account: AccountId, (flow, amount):
 pub async fn review(exchange: &Arc<Exchange>, payment: &PaymentView, approves: bool) {
     let request = PaymentRequest::Review { account: payment.id.account, payment: payment.number, approves };
     ask(exchange, Principal::Operator, Request::Payment(request)).await;
+}
+
+/// Ends the hold that follows a new password.
+pub async fn release_hold(exchange: &Arc<Exchange>, account: AccountId) {
+    let command = Box::new(AdminCommand::ReleaseHold { account });
+    drop(exchange.admin(AdminRequest::Change { actor: Actor::Operator, reason: String::new(), command }).await);
 }

@@ -19,7 +19,7 @@ use std::{
 
 use stakehold_actors::{
     api::{AuditView, Request},
-    domain::types::{AccountId, MarketId},
+    domain::types::MarketId,
 };
 use stakehold_raft::{CellId, Cells, NodeId, machine::Stamp, points};
 use tokio::runtime::TaskMeta;
@@ -314,10 +314,6 @@ impl Watch {
     pub(crate) fn not_final(&self, stamp: Stamp) -> Option<MarketId> {
         let Committed { asked, books, .. } = &*self.committed.borrow();
         asked.not_final(books, stamp)
-    }
-
-    pub(super) fn holds_withdrawals(&self, account: AccountId) -> bool {
-        self.committed.borrow().promises.bars.holds_withdrawals(account)
     }
 
     pub fn overdue(&self, f: impl FnOnce(&mut Overdue)) {

@@ -3,6 +3,7 @@
 
 mod clients;
 mod exchange;
+mod oversight;
 mod replication;
 
 use std::sync::LazyLock;
@@ -16,7 +17,7 @@ pub fn find(name: &str) -> Option<&'static Exhibit> {
 
 /// All of them, from the disk up to the feeds.
 pub static EXHIBITS: LazyLock<Vec<Exhibit>> =
-    LazyLock::new(|| [replication::EXHIBITS, exchange::EXHIBITS, clients::EXHIBITS].concat());
+    LazyLock::new(|| [replication::EXHIBITS, exchange::EXHIBITS, oversight::EXHIBITS, clients::EXHIBITS].concat());
 
 #[cfg(test)]
 mod tests;

@@ -138,6 +138,10 @@ pub enum Need {
     Backup,
     /// The plan is that of the `recovery` scenario.
     Recovery,
+    /// The plan is that of the `features` scenario.
+    Features,
+    /// The leader serves the bet delays, and not the cell.
+    SoftDelay,
 }
 
 /// A mistake that is known.

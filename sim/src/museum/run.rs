@@ -186,7 +186,12 @@ pub fn plan(exhibit: &Exhibit, seed: u64) -> Plan {
     if exhibit.level == Level::Plan {
         return guard(exhibit);
     }
-    let own_scenarios = [(Need::Elastic, "elastic"), (Need::Backup, "backup"), (Need::Recovery, "recovery")];
+    let own_scenarios = [
+        (Need::Elastic, "elastic"),
+        (Need::Backup, "backup"),
+        (Need::Recovery, "recovery"),
+        (Need::Features, "features"),
+    ];
     if let Some((_, name)) = own_scenarios.iter().find(|(need, _)| exhibit.needs.contains(need)) {
         return generate::plan(Scenario::named(name).expect("it is a scenario"), seed, &Wish::default());
     }
@@ -231,6 +236,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
     profile.tuning.snapshot_chunk = WHOLE_SNAPSHOTS;
     profile.tuning.calls_per_cell = 512;
     profile.tuning.max_queue = 1_024;
+    profile.tuning.soft_delay = needs.contains(&Need::SoftDelay);
     // Every exhibit is about something else.
     (profile.extremes, profile.tokens, profile.upgrade) = (0, 0, Some(Upgrade::Over));
     profile.faults.clear();

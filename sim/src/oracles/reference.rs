@@ -42,7 +42,7 @@ use stakehold_actors::{
         command::{Command, CreditKind, Effect, Funded, Instruction, Message, OrderKey, Verdict},
         oversight::corrections::CorrectionMessage,
         sportsbook::BookCommand,
-        types::{AccountId, MarketId, Minor, OrderId},
+        types::{AccountId, MarketId, Minor, OrderId, Refusal},
     },
 };
 use stakehold_raft::{
@@ -100,7 +100,8 @@ impl Exchange {
             naive.fire();
             if let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) {
                 // Only the exchange knows its hash of the tested prices.
-                let is_outdated = matches!((command, verdict), (Command::Tested { .. }, Verdict::Busy));
+                let is_outdated =
+                    matches!((command, verdict), (Command::Tested { .. }, Verdict::Refused(Refusal::Busy)));
                 let must = naive.command(command, is_congested(command, books, facts) || is_outdated);
                 ensure!(must == *verdict, "Reference", "{command:?} is answered {verdict:?} and must be {must:?}");
                 naive.report_paid_debts();

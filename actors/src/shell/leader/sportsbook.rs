@@ -155,10 +155,10 @@ pub async fn propose_tested(leaders: &Leaders, leader: &CellLeader, command: Com
     };
     while let Some(sheet) = leader.replica.read(|cell| cell.price_sheet(leaders.router.now_ms(), &command)) {
         let test = Box::new(prices::test(&sheet).await);
-        match propose(Command::Tested { test: test.clone(), command: Box::new(command.clone()) }).await {
+        match propose(Command::Tested { test, command: Box::new(command.clone()) }).await? {
             // Other prices of the match have come first.
-            Err(Failure::Api(BUSY)) if leader.replica.read(|cell| cell.is_outdated(&test, &command)) => {}
-            outcome => return outcome,
+            Verdict::Refused(Refusal::Busy) => {}
+            verdict => return Ok(verdict),
         }
     }
     propose(command).await

@@ -15,7 +15,7 @@ use std::{pin::pin, sync::Arc, time::Duration};
 
 use stakehold_raft::{
     history::{self, Gather},
-    reached, timer,
+    reached, seldom, timer,
 };
 use tokio::sync::Semaphore;
 
@@ -60,6 +60,9 @@ impl Queries {
         let (Some(debts), Principal::Account(account)) = (&self.debts, call.principal) else { return read.await };
         // After the barrier, which releases many reads at once.
         timer::timeout(DEBT_WAIT_MAX, debts.until_repaid(account)).await.map_err(|_| IN_DEBT)?;
+        if seldom!("work.dear_read") {
+            debts.charge(account, Duration::from_millis(15));
+        }
         metered(&*replica.clock, read, |work| debts.charge(account, work)).await
     }
 

@@ -200,10 +200,10 @@ fn order_refused(refusal: Refusal) -> Option<Answer> {
     }
 }
 
-/// Where there is no such thing yet, nothing is remembered and nothing is told.
+/// Where there is no such thing yet, or a hold, nothing is remembered and nothing is told.
 fn refused(refusal: Refusal) -> Option<Answer> {
     match refusal {
-        Refusal::UnknownAccount | Refusal::UnknownMarket => None,
+        Refusal::UnknownAccount | Refusal::UnknownMarket | Refusal::WithdrawalHeld => None,
         refusal => Some(Answer::Refused(refusal)),
     }
 }

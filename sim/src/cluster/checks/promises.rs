@@ -39,7 +39,7 @@ pub struct Promises {
     references: Set<(CellId, Option<AccountId>, Reference)>,
     results: Results,
     balances: Balances,
-    pub bars: Bars,
+    bars: Bars,
     four_eyes: FourEyes,
     pub meetings: Meetings,
 }
@@ -56,6 +56,7 @@ impl Promises {
             self.bars.follow(facts.entry.cell, deed.command)?;
             self.balances.follow(deed.command);
         }
+        self.four_eyes.hear(books, facts.entry)?;
         self.bars.hear(facts);
         self.balances.hear(facts, &deeds);
         self.meetings.hear(books, facts, &deeds);

@@ -634,7 +634,8 @@ impl Asked {
     fn command(&mut self, command: &Command, verdict: &Verdict) -> Result<(), &'static str> {
         let said = self.said.get_mut(&words(command)).ok_or(UNASKED)?;
         // The leader proposes prices again if others have changed during their test.
-        said.committed += u64::from(!matches!((command, verdict), (Command::Tested { .. }, Verdict::Busy)));
+        said.committed +=
+            u64::from(!matches!((command, verdict), (Command::Tested { .. }, Verdict::Refused(Refusal::Busy))));
         if counts(command) && said.committed > said.asked {
             return Err("it was done more often than it was asked for");
         }

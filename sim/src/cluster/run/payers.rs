@@ -70,6 +70,12 @@ impl Run {
                 |exchange| async move { drop(provider.driver(exchange).follow_hint(Provider::Generic, &key).await) },
             );
         }
+        // A hold that outlasts the faults would outlast the run.
+        let requested = payments.iter().find(|payment| payment.status == PaymentStatus::Requested);
+        if let Some(account) = requested.filter(|_| self.resting && dice.percent(10)).map(|payment| payment.id.account)
+        {
+            life.spawn(|exchange| async move { provider::release_hold(&exchange, account).await });
+        }
         let waiting = payments.into_iter().find(|payment| payment.status == PaymentStatus::AwaitingApproval);
         if let Some(payment) = waiting.filter(|_| dice.percent(10)) {
             let approves = dice.percent(80);
@@ -93,12 +99,7 @@ impl Run {
     /// Returns what it still waits for, in a sentence.
     pub(super) fn check_payments(&self) -> Option<String> {
         let provider = &self.payers.as_ref()?.provider;
-        let is_held = |payment: &PaymentView| {
-            payment.flow == Flow::Withdrawal && self.watch.holds_withdrawals(payment.id.account)
-        };
-        if let Some(payment) =
-            self.payments().iter().find(|payment| payment.status.is_unfinished() && !is_held(payment))
-        {
+        if let Some(payment) = self.payments().iter().find(|payment| payment.status.is_unfinished()) {
             return Some(format!("{payment:?} has not ended"));
         }
         let ours =

@@ -334,7 +334,7 @@ impl Cell {
                 self.rest_s = Some(*rest_s);
                 self.dispatch(command, busy)
             }
-            Command::Tested { .. } if busy => Ok(Verdict::Busy),
+            Command::Tested { .. } if busy => Err(Refusal::Busy),
             Command::Tested { test, command } => {
                 self.conflicts = Some(test.conflicts.clone());
                 self.dispatch(command, busy)

@@ -81,7 +81,7 @@ impl Cell {
         Some(PriceSheet { state: content(&offered), board: offered.0, markets: markets.collect() })
     }
 
-    pub(crate) fn is_outdated(&self, test: &PriceTest, command: &Command) -> bool {
+    pub(in crate::domain::cell) fn is_outdated(&self, test: &PriceTest, command: &Command) -> bool {
         self.offered_after_any(command).is_some_and(|offered| content(&offered) != test.state)
     }
 

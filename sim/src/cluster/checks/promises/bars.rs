@@ -41,16 +41,14 @@ impl Bars {
     pub fn fills(&self, facts: &Facts<'_>, results: &Results) -> Result<(), Violation> {
         for fill in &facts.fills {
             let is_excluded = self.excluded.contains(&(fill.account, facts.entry.cell));
-            ensure!(!is_excluded || fill.kind == FillKind::StartingPrice, "Bars", "{fill:?} follows an exclusion");
+            // Nothing takes back an order at the starting price, or one in a firm delay.
+            let stands = fill.kind == FillKind::StartingPrice
+                || fill.taker && facts.undelayed.iter().any(|delayed| delayed.instruction.account() == fill.account);
+            ensure!(!is_excluded || stands, "Bars", "{fill:?} follows an exclusion");
             ensure!(!self.needs_identity(fill.account, Gate::Bets), "Bars", "{fill:?} precedes the verification");
             ensure!(!results.is_certain(fill.market, fill.runner), "Bars", "{fill:?} is on a known outcome");
         }
         Ok(())
-    }
-
-    /// For longer than any run.
-    pub fn holds_withdrawals(&self, account: AccountId) -> bool {
-        self.recovered.contains(&account)
     }
 
     fn needs_identity(&self, account: AccountId, gate: Gate) -> bool {
@@ -89,11 +87,13 @@ impl Bars {
                 LoginAction::Person(PersonAction::Recover { .. }) => drop(self.recovered.insert(account)),
                 _ => {}
             },
-            Command::Admin(ref command)
-                if let AdminCommand::SetIdentity { account, identity: Identity::Verified, .. } = **command =>
-            {
-                self.unverified.remove(&account);
-            }
+            Command::Admin(ref command) => match **command {
+                AdminCommand::SetIdentity { account, identity: Identity::Verified, .. } => {
+                    drop(self.unverified.remove(&account))
+                }
+                AdminCommand::ReleaseHold { account } => drop(self.recovered.remove(&account)),
+                _ => {}
+            },
             _ => {}
         }
         Ok(())

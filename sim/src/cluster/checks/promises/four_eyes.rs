@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::Command,
+    command::{Command, Verdict},
     oversight::{
-        admin::{Actor, AdminOutcome, AdminQuery},
+        admin::{Actor, AdminOutcome, AdminQuery, Approval, ApprovalId},
         protection::ProtectionChange,
     },
     types::{MarketId, Side},
 };
+use stakehold_raft::replica::{Item, Outcome};
 
 use super::Deed;
 use crate::{
@@ -19,7 +20,11 @@ use crate::{
 };
 
 #[derive(Debug, Default)]
-pub struct FourEyes(BTreeMap<Actor, Alone>);
+pub struct FourEyes {
+    alone: BTreeMap<Actor, Alone>,
+    /// The proposals of another result for a market in which one rests.
+    contests: BTreeMap<ApprovalId, MarketId>,
+}
 
 /// What one person has moved without approval.
 #[derive(Debug, Default)]
@@ -37,6 +42,33 @@ fn matched(cell: &Cell, id: MarketId) -> i128 {
 }
 
 impl FourEyes {
+    /// A result does not pay while another one waits for approval. Call it after each entry.
+    pub fn hear(&mut self, books: &Books, entry: &Entry<'_>) -> Result<(), Violation> {
+        let cell = books.cell(entry.cell);
+        for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
+            match (item, outcome) {
+                (Item::Command(command), Outcome::Verdict(Verdict::ApprovalRequired(id)))
+                    if let Command::Settle { market, .. } | Command::Resettle { market, .. } = *command.bare()
+                        && cell.pending_result(market).is_some() =>
+                {
+                    self.contests.insert(*id, market);
+                }
+                _ => {}
+            }
+        }
+        for (id, market) in
+            self.contests.extract_if(.., |id, market| id.cell() == entry.cell && cell.pending_result(*market).is_none())
+        {
+            // Someone with the right to may have given the market a result meanwhile.
+            let is_given = entry.items.iter().any(|item| {
+                matches!(item, Item::Command(command) if matches!(command.bare(), Command::Settle { .. } | Command::Resettle { .. } | Command::Decide(_)))
+            });
+            let waits = cell.approval(id).is_some_and(Approval::is_pending);
+            ensure!(!waits || is_given, "FourEyes", "{market} has paid, and proposal {id} of another result waits");
+        }
+        Ok(())
+    }
+
     pub fn follow(
         &mut self,
         books: &Books,
@@ -56,7 +88,7 @@ impl FourEyes {
             command => changes_a_result || matches!(command, Command::Correct(_)),
         };
         ensure!(!is_lasting, "FourEyes", "{actor:?} alone has done {command:?}");
-        let (cell, alone) = (books.cell(entry.cell), self.0.entry(actor).or_default());
+        let (cell, alone) = (books.cell(entry.cell), self.alone.entry(actor).or_default());
         let AdminOutcome::Policy(policy) = cell.query_admin(&AdminQuery::Policy) else {
             unreachable!("it was asked for")
         };

@@ -157,6 +157,10 @@ impl Successor<'_> {
             for payment in payments.iter().filter(|payment| payment.status == PaymentStatus::AwaitingApproval) {
                 provider::review(&exchange, payment, true).await;
             }
+            for payment in payments.iter().filter(|it| it.status == PaymentStatus::Requested && resumed > GREEDY_ROUNDS)
+            {
+                provider::release_hold(&exchange, payment.id.account).await;
+            }
             provider.is_faulty.store(resumed <= GREEDY_ROUNDS, Relaxed);
             provider.end_payments(50);
         }
