@@ -404,8 +404,9 @@ impl Exchange {
     /// Answers a request of the backup's shipper.
     ///
     /// # Errors
-    /// See [`Host::serve_backup`].
+    /// See [`Host::serve_backup`]. A node that lacks the founding record would pass for one of another cluster.
     pub async fn serve_backup(&self, request: &[u8]) -> Result<bytes::Bytes, String> {
+        self.cluster().ok_or("it does not have the cluster's founding record yet")?;
         self.router.host.serve_backup(request, self.voting.founding_id()).await
     }
 }

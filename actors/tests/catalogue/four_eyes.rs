@@ -293,3 +293,12 @@ fn a_score_waits_for_all_its_markets_together_and_so_does_any_correction() {
         assert_eq!(rig.cleared(BACKER).iter().map(|market| market.amounts.net.0).sum::<i64>(), net);
     }
 }
+
+#[test]
+fn a_payment_of_an_impossible_amount_claims_nothing() {
+    let rig = office(format::NEWEST, 1_000);
+    for (amount, is_claimed) in [(1, true), (0, false), (-5_000, false), (i64::MAX, false)] {
+        let deposit = Command::Deposit { account: BACKER, amount: Minor(amount), reference: "gift".parse().unwrap() };
+        assert_eq!(rig.cell().claim_of(rig.now, ANN, &deposit).is_some(), is_claimed, "{amount}");
+    }
+}

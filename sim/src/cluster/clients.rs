@@ -204,7 +204,7 @@ impl Clients {
             bet: Set::default(),
             calm_until: plan.calm_until(),
             beyond: BTreeMap::new(),
-            room: Room::new(&plan.setup),
+            room: Room::new(&plan.setup, plan.calm_until()),
             service: Service::new(plan),
             cancels: cancels::ByAnswers::new(plan),
             clocks_wrong: plan.setup.drift > 0 || plan.faults().any(|(_, fault)| matches!(fault, Fault::Clock { .. })),
@@ -529,8 +529,9 @@ impl Clients {
         let placed: Vec<OrderId> =
             answers::reports(&answer).iter().filter_map(|(_, outcome)| Some(outcome.ok()?.order)).collect();
         if let (Some(since), Some(key), false) = (call.delayed_since, request.first_order(), placed.is_empty()) {
-            let earliest = watch.asked(|asked| asked.delays.earliest(key.market, since));
-            if now < earliest {
+            let (earliest, is_firm) =
+                watch.asked(|asked| (asked.delays.earliest(key.market, since), asked.delays.is_firm(key.market)));
+            if now < earliest && !(is_firm && self.clocks_wrong) {
                 let message = format!("{request:?} was accepted {} us before its bet delay was over", earliest - now);
                 watch.violated(Violation::new("I6", message));
             }

@@ -109,6 +109,7 @@ pub enum Need {
     /// Accounts and markets with caps that are reached.
     Caps,
     Suspensions,
+    /// All markets turn in-play, and their leaders serve the bet delays.
     InPlay,
     /// Markets that suspend themselves at their start.
     ScheduledStarts,
@@ -140,8 +141,6 @@ pub enum Need {
     Recovery,
     /// The plan is that of the `features` scenario.
     Features,
-    /// The leader serves the bet delays, and not the cell.
-    SoftDelay,
 }
 
 /// A mistake that is known.

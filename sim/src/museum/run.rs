@@ -236,7 +236,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
     profile.tuning.snapshot_chunk = WHOLE_SNAPSHOTS;
     profile.tuning.calls_per_cell = 512;
     profile.tuning.max_queue = 1_024;
-    profile.tuning.soft_delay = needs.contains(&Need::SoftDelay);
+    profile.tuning.soft_delay = needs.contains(&Need::InPlay) || needs.contains(&Need::Rush);
     // Every exhibit is about something else.
     (profile.extremes, profile.tokens, profile.upgrade) = (0, 0, Some(Upgrade::Over));
     profile.faults.clear();

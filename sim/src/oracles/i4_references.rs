@@ -47,8 +47,8 @@ pub struct Answers {
     finals: BTreeSet<MarketId>,
     /// The first answer of each other call, with the call. Operators' references belong to a cell.
     calls: Table<(CellId, Option<AccountId>, Reference), (Command, Verdict)>,
-    /// The references of proposals, whose answer changes with the decision.
-    proposed: Set<(CellId, Option<AccountId>, Reference)>,
+    /// The references of proposals, whose answer changes with the decision, and whether each has taken effect.
+    proposed: Table<(CellId, Option<AccountId>, Reference), bool>,
 }
 
 /// Whose reference a call carries, if it is not an instruction.
@@ -100,7 +100,7 @@ impl Answers {
             overlapping: Set::default(),
             finals: BTreeSet::new(),
             calls: Table::default(),
-            proposed: Set::default(),
+            proposed: Table::default(),
         }
     }
 
@@ -166,6 +166,10 @@ impl Answers {
             }
         }
         for (number, (item, outcome)) in entry.items.iter().zip(entry.outcomes).enumerate() {
+            let approved = facts.approved.iter().find(|(item, _)| *item == number);
+            if let Some((account, name)) = approved.and_then(|(_, approval)| reference(&approval.command)) {
+                self.proposed.insert((entry.cell, account, name.clone()), true);
+            }
             match (item, outcome) {
                 (Item::Command(command), Outcome::Verdict(verdict)) => {
                     facts.first[number] = self.answered(entry.cell, command, verdict, &new, counts)?;
@@ -306,11 +310,10 @@ impl Answers {
         }
         let key = (cell, account, reference.clone());
         if matches!(verdict, Verdict::ApprovalRequired(_)) {
-            self.proposed.insert(key);
-            return Ok(false);
+            self.proposed.entry(key.clone()).or_default();
         }
-        if self.proposed.contains(&key) {
-            return Ok(false);
+        if let Some(is_done) = self.proposed.get_mut(&key) {
+            return Ok(matches!(verdict, Verdict::Done | Verdict::Wallet(_)) && !std::mem::replace(is_done, true));
         }
         let reused = Verdict::Refused(Refusal::ReferenceReused);
         let Some((first, answer)) = self.calls.get(&key) else {

@@ -12,7 +12,7 @@ use crate::domain::{
     market::Market,
     matches::{MatchAction, MatchCall},
     oversight::{
-        admin::{Actor, AdminCommand, Allowance, Direction, Movement, Policy, Role, StaffId},
+        admin::{Actor, AdminCommand, Allowance, Direction, Movement, Policy, Role, StaffId, add_capped},
         person::Identity,
         protection::ProtectionChange::{Exclude, TimeOut},
     },
@@ -31,8 +31,6 @@ pub(super) enum Scrutiny {
 }
 
 const ALWAYS_TRADER: Scrutiny = Scrutiny::Always(Role::Trader);
-/// Far above any threshold, and low enough to be added to a day's totals.
-const SUM_MAX: i64 = i64::MAX / 4;
 
 impl Cell {
     /// The role whose approval the command needs, if any.
@@ -82,7 +80,9 @@ impl Cell {
         match command {
             // The second person who approves a withdrawal, and the provider, move what has been counted here.
             Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => {
-                payment_of(command).map(|(account, direction, amount)| Scrutiny::Payment(account, direction, amount))
+                // An amount that will be refused must not count against the actor's other acts meanwhile.
+                let (account, direction, amount) = payment_of(command)?;
+                check_amount(amount).ok().map(|_| Scrutiny::Payment(account, direction, amount))
             }
             Command::Settle { market, result, .. } | Command::Resettle { market, result, .. }
                 if let Some(pending) = self.pending.get(market) =>
@@ -354,8 +354,7 @@ impl Cell {
 
 /// The markets of one call count together, under the first of them.
 fn together(amounts: impl IntoIterator<Item = (MarketId, Minor)>) -> Option<Scrutiny> {
-    let sum =
-        amounts.into_iter().reduce(|(first, sum), (_, more)| (first, Minor(sum.0.saturating_add(more.0).min(SUM_MAX))));
+    let sum = amounts.into_iter().reduce(|(first, sum), (_, more)| (first, add_capped(sum, more)));
     sum.map(|(first, sum)| Scrutiny::Market(first, sum))
 }
 

@@ -89,8 +89,7 @@ impl Delays {
         // One that its market's change has ended under the last leader serves the new delay under the next.
         // This allows that to any order whose epoch is over: none of those can be accepted.
         let epochs = self.epochs.range((market, admission.epoch)..=(market, admission.epoch + 1));
-        let before_the_log =
-            |&(since_us, ms): &(u64, u64)| (since_us, if self.firm.contains(&market) { 0 } else { ms });
+        let before_the_log = |&(since_us, ms): &(u64, u64)| (since_us, if self.is_firm(market) { 0 } else { ms });
         let delays = epochs.flat_map(|(_, delays)| delays).map(before_the_log);
         let delays: Vec<(u64, u64)> = delays.chain(first).collect();
         if delays.is_empty() {
@@ -111,6 +110,11 @@ impl Delays {
             "at {now_us} us, with bet delays (since us, ms) {delays:?}, the last cancel-all at {cancelled_us} us, deadlines \
              that were given are {asked:?}"
         ))
+    }
+
+    /// Whether the cell serves the market's delay, by its leaders' clocks.
+    pub fn is_firm(&self, market: MarketId) -> bool {
+        self.firm.contains(&market)
     }
 
     /// How long this takes by the fastest timers, in milliseconds.

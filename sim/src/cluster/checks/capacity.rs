@@ -13,6 +13,8 @@ use crate::{oracles::Violation, plan::Setup};
 
 /// Fewer calls than this may all be of those whose clients have gone.
 const SMALL: usize = 128;
+/// Above so many bets, a node sheds a standing queue.
+const LIGHT_LOAD: usize = 192;
 /// So long, in microseconds, may a command keep its room after its call was given up: in the log of a leader who is
 /// cut off.
 const LINGERS_US: u64 = 3_000_000;
@@ -83,6 +85,8 @@ impl Share {
 pub struct Room {
     /// Calls that a cell has room for; none, where cells may be busy for other reasons.
     most: usize,
+    /// From then on a fault may leave a standing queue, in virtual microseconds.
+    calm_until: u64,
     served: BTreeMap<u64, (NodeId, Share)>,
     /// Calls that are no orders and were carried out. Those that filled a cell may be answered before whom it refused.
     others_done: usize,
@@ -91,10 +95,10 @@ pub struct Room {
 }
 
 impl Room {
-    pub fn new(setup: &Setup) -> Self {
+    pub fn new(setup: &Setup, calm_until: u64) -> Self {
         let tuning = &setup.tuning;
         let alone = setup.is_smooth() && tuning.max_queue >= tuning.calls_per_cell;
-        Self { most: if alone { tuning.calls_per_cell } else { 0 }, ..Self::default() }
+        Self { most: if alone { tuning.calls_per_cell } else { 0 }, calm_until, ..Self::default() }
     }
 
     pub fn enter(&mut self, attempt: u64, node: NodeId, request: &Request) {
@@ -148,7 +152,11 @@ impl Room {
         };
         let (orders, others) = (under_way(true), under_way(false) + self.others_done - own.others_done);
         let (kind, possible) = if own.order {
-            ("orders", self.most < SMALL || 4 * (orders + own.calls) + lingering(true) + others > self.most / 2)
+            let may_queue = now >= self.calm_until && orders + own.calls > LIGHT_LOAD;
+            (
+                "orders",
+                self.most < SMALL || may_queue || 4 * (orders + own.calls) + lingering(true) + others > self.most / 2,
+            )
         } else {
             ("calls that are no orders", others + own.calls + lingering(false) > self.most / 4)
         };

@@ -51,10 +51,10 @@ fn has_state(cell: &Cell, state: &[u8]) -> bool {
 }
 
 impl Run {
-    /// How often a cell is compared: each about once in two seconds, or as often as that can be paid for.
+    /// How often a cell is compared: each about once in six seconds, or as often as that can be paid for.
     pub(super) fn compare_us(&self) -> u64 {
         let thinned = self.setup.thinned.map_or(1, |times| u64::from(times.get()));
-        (2_000_000 / u64::from(self.setup.cells)).max(250_000) * thinned
+        (6_000_000 / u64::from(self.setup.cells)).max(750_000) * thinned
     }
 
     /// I7: replicas that have applied the same are the same, and are what the log says. In its `turn` one

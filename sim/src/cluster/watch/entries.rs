@@ -251,7 +251,7 @@ impl Watch {
             outcomes: &did.outcomes,
             effects: &did.effects,
         };
-        committed.elected.check(entry.items)?;
+        committed.elected.check(books.cell(cell).format(), entry.items)?;
         committed.funded_across += funded_across(&entry);
         committed.verdicts.hear(&entry);
         committed.verdicts.note_sealed(books.cell(entry.cell));

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::{
-    domain::{command::Command, listing::options::NonRunners},
+    domain::{command::Command, format::CLUSTER_SETTINGS, listing::options::NonRunners},
     shell::settings::InForce,
 };
 use stakehold_raft::{
@@ -38,8 +38,9 @@ impl Elected {
         }
     }
 
-    pub fn check(&self, items: &[Item<Command>]) -> Result<(), Violation> {
-        for item in items {
+    /// Below that format, each node uses its own settings.
+    pub fn check(&self, format: u16, items: &[Item<Command>]) -> Result<(), Violation> {
+        for item in items.iter().filter(|_| format >= CLUSTER_SETTINGS) {
             // The nodes without a ballot use the last value, and the others begin with it.
             let (name, value, usual) = match item {
                 Item::Command(

@@ -36,7 +36,7 @@ pub use self::{
     solo::Movement,
     staff::{Actor, Role, Roles, STAFF_MAX, Staff, StaffId},
 };
-pub(in crate::domain) use self::{safeguards::Tallies, state::AdminState};
+pub(in crate::domain) use self::{safeguards::Tallies, solo::add_capped, state::AdminState};
 use super::{
     cases::{Case, CaseId, CaseQuery, Finding, Review},
     corrections::{Aftermath, Corrected, Correction, CorrectionId, Debt, Preview, SpanLegs, VoidedTicket},

@@ -9,7 +9,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
-use super::{Movement, StaffId, solo::SoloTotals};
+use super::{
+    Movement, StaffId,
+    solo::{SoloTotals, add_capped},
+};
 use crate::domain::types::Minor;
 
 /// How long winnings rest before a payout, unless the policy says otherwise.
@@ -92,7 +95,11 @@ impl Tallies {
             live.filter(|other| other.staff == staff && other.cell != cell && movement.adds_to(other.movement));
         let amounts =
             reported.map(|(_, totals)| totals.before(now, staff, movement)).chain(claimed.map(|claim| claim.amount));
-        Allowance { elsewhere: amounts.sum(), threshold: threshold.flatten(), claims: self.count }
+        Allowance {
+            elsewhere: amounts.fold(Minor::ZERO, add_capped),
+            threshold: threshold.flatten(),
+            claims: self.count,
+        }
     }
 
     pub fn allow(&mut self, now: Stamp, claim: Claim, allowance: Allowance) {

@@ -10,6 +10,11 @@ use super::{
 };
 use crate::domain::types::{MarketId, Minor};
 
+/// The sum, up to a bound that is far above any threshold, and low enough to be added to a day's totals.
+pub(in crate::domain) fn add_capped(sum: Minor, more: Minor) -> Minor {
+    Minor(sum.0.saturating_add(more.0).min(i64::MAX / 4))
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Movement {
     Payment(Direction),

@@ -89,7 +89,7 @@ impl Bars {
             },
             Command::Admin(ref command) => match **command {
                 AdminCommand::SetIdentity { account, identity: Identity::Verified, .. } => {
-                    drop(self.unverified.remove(&account))
+                    self.unverified.remove(&account);
                 }
                 AdminCommand::ReleaseHold { account } => drop(self.recovered.remove(&account)),
                 _ => {}
