@@ -146,9 +146,6 @@ impl Setup {
         if self.groups.is_some_and(|groups| !(1..=*cells).contains(&groups)) {
             return wrong("`groups` is from 1 to the number of cells");
         }
-        if self.payments && self.backup && self.groups.is_none() {
-            return wrong("with `payments` and `backup`, there are `groups`");
-        }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");
         }

@@ -140,7 +140,7 @@ impl Profile {
         self.features = self.features.and_others(*rng.pick(&[30, 50, 80]), rng);
         (self.accounts, self.markets) = (self.accounts.min(12), self.markets.min(3));
         (self.rate, self.surge) = (self.rate.clamp(40, 80), self.surge.min(5));
-        self.groups = self.groups.or(self.backup.then_some(1));
+        self.backup |= self.features.payments && rng.percent(40);
         self.tuning.votes |= rng.percent(25);
     }
 

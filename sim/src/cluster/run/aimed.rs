@@ -1,10 +1,10 @@
 //! Aims faults at the stages of moves and splits, which last too short a time for random faults to hit them.
 
-use stakehold_raft::NodeId;
+use stakehold_raft::{NodeId, topology::NodeState};
 
 use super::Run;
 use crate::{
-    plan::Fault,
+    plan::{Fault, Operation},
     rng::{self, Rng},
 };
 
@@ -34,13 +34,21 @@ impl Run {
         let links = |both: bool| {
             others.iter().flat_map(move |to| [(*to, node), (node, *to)].into_iter().take(1 + usize::from(both)))
         };
-        let (begin, end) = match dice.below(6) {
+        let (mut begin, mut end) = match dice.below(6) {
             0 => (vec![Fault::Pause { node }], vec![Fault::Resume { node }]),
             1 => (vec![Fault::PowerLoss { node }], vec![Fault::Start { node }]),
             2 => (vec![Fault::PowerLoss { node: other }], vec![Fault::Start { node: other }]),
             3 => (vec![Fault::Pause { node: other }], vec![Fault::Resume { node: other }]),
             kind => links(kind == 4).map(|(from, to)| (Fault::Cut { from, to }, Fault::Heal { from, to })).unzip(),
         };
+        // The operator changes course meanwhile, so that the node goes on with a move that is over, or has begun anew.
+        let is_leaving = |state| matches!(state, NodeState::Drained | NodeState::Leaving);
+        let leaving =
+            self.topology().and_then(|it| it.members().find(|(_, node)| is_leaving(node.state)).map(|(id, _)| id.0));
+        if let Some(node) = leaving.filter(|_| dice.percent(70)) {
+            begin.push(Fault::Operate(Operation::Undrain { node }));
+            end.push(Fault::Operate(Operation::Decommission { node }));
+        }
         begin.iter().for_each(|fault| self.inject(fault));
         let lasts_ms = self.setup.tuning.election_ms.1 * (1 + dice.below(8)) / 2;
         self.aimed.0 = Some((self.now + lasts_ms * 1_000, end));

@@ -105,7 +105,13 @@ impl Drill<'_> {
         check_prepared(&mut cut, None, &Hold { cluster: String::new(), at }, EPOCH_MS + self.now_us / 1_000)?;
         if let Some(successor) = self.successor {
             recovery::expect_provider(&mut cut);
-            successor.operate(seed, &cut, &survivors).await?;
+            match successor.operate(seed, &cut, &survivors).await {
+                // A replica that was moving in has the log, and not the archive yet.
+                Err(found) if found.message.starts_with("no surviving node has volume") => {
+                    return Ok("recover.refused");
+                }
+                outcome => outcome?,
+            }
         }
         Ok("recover.without_a_majority")
     }

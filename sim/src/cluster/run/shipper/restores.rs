@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::executor::block_on;
 use stakehold_actors::{
-    domain::{cell::Cell, types::MarketStatus},
+    domain::{cell::Cell, money::payments::PaymentStatus, types::MarketStatus},
     shell::{Hold, recovery},
 };
 use stakehold_raft::{
@@ -19,7 +19,11 @@ use stakehold_raft::{
 use super::successor::Successor;
 use crate::{
     books::Books,
-    cluster::{EPOCH_MS, node::tuned_cell, provider::SimProvider},
+    cluster::{
+        EPOCH_MS,
+        node::tuned_cell,
+        provider::{SimProvider, payments_of},
+    },
     oracles::{Violation, ensure},
     plan::Setup,
     rng::{self, Rng},
@@ -164,6 +168,12 @@ pub fn check_prepared(
     let (before, at) = (deposited(cut), hold.at);
     recovery::prepare(cut, latest, hold, now, &[]).map_err(violation)?;
     ensure!(deposited(cut) == before, "Backup", "preparing the cut at {at} has paid money in or out");
+    let unapproved = cells(cut).flat_map(payments_of).find(|payment| payment.status == PaymentStatus::Requested);
+    ensure!(
+        unapproved.is_none(),
+        "Payments",
+        "{unapproved:?} may have been rejected after {at}, and needs no approval"
+    );
     for market in cells(cut).flat_map(|cell| cell.market_ids().filter_map(|id| cell.market(id))) {
         let is_empty = market.book().runners.iter().all(|runner| runner.to_back.is_empty() && runner.to_lay.is_empty());
         let is_safe = market.status() == MarketStatus::Closed || market.status() != MarketStatus::Open && is_empty;
