@@ -122,7 +122,7 @@ fn weight(subject: &Subject, teller: &Teller<'_>, at: usize, event: &Event) -> u
     let about_cell = || cell().is_some_and(|cell| subject.cells.contains(&cell));
     match event.kind {
         "violation" => 100,
-        "rest" | "work" => 5,
+        "rest" | "work" | "recover-group" => 5,
         "start" | "up" | "end" | "ended" | "halt" | "rot" | "restore" | "gone" | "mount" | "rolled-back" => {
             5 * u32::from(about_node)
         }

@@ -298,7 +298,7 @@ fn a_score_waits_for_all_its_markets_together_and_so_does_any_correction() {
 fn a_payment_of_an_impossible_amount_claims_nothing() {
     let rig = office(format::NEWEST, 1_000);
     for (amount, is_claimed) in [(1, true), (0, false), (-5_000, false), (i64::MAX, false)] {
-        let deposit = Command::Deposit { account: BACKER, amount: Minor(amount), reference: "gift".parse().unwrap() };
+        let deposit = Command::Deposit { account: BACKER, amount: Minor(amount), reference: rig.reference() };
         assert_eq!(rig.cell().claim_of(rig.now, ANN, &deposit).is_some(), is_claimed, "{amount}");
     }
 }

@@ -7,7 +7,10 @@ use serde_json::{Value, json};
 use stakehold_actors::domain::format;
 use tempfile::TempDir;
 
-use crate::support::{PROGRAM, client::Caller, eventually, metrics, site::Site, store::failure};
+use crate::{
+    integrity::log::support::{run, success, text, until_published},
+    support::{PROGRAM, client::Caller, eventually, metrics, site::Site, store::failure},
+};
 
 /// The cluster's directory, and the answers that the release gave.
 fn unpack(name: &str) -> (TempDir, Value) {
@@ -132,6 +135,22 @@ async fn check_that_the_operator_must_choose((mut site, expected): (Site, Value)
 #[tokio::test]
 async fn a_node_of_4272bcd_opens() {
     check_that_the_operator_must_choose(check_cluster("4272bcd", 1).await, true).await;
+}
+
+/// That release had no journal, so the log begins with the balances at the raise.
+#[tokio::test]
+async fn the_ledger_log_opens_over_the_data_of_4272bcd() {
+    let (home, expected) = unpack("4272bcd");
+    let key = success(run(&["keys", "log", text(&home.path().join("n1/log.key")), "--origin", "example.org/ledger"]));
+    let mut site = Site::open(home, 1, expected["token"].as_str().unwrap());
+    site.start().await;
+    let (operator, export) = (site.api(1), site.path("export"));
+    until_published(&operator).await;
+    check_settlement(&operator, &expected).await;
+    operator.ctl_text(&["log", "export", text(&export)]);
+    let verified = success(run(&["verify", "export", text(&export), "--json", "--key", key.trim()]));
+    let balances = &serde_json::from_str::<Value>(&verified).unwrap()["balances"];
+    assert_eq!(balances[format!("wallet:{}", expected["stories"][0]["backer"])], 108_800);
 }
 
 #[tokio::test]

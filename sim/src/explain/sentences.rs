@@ -33,8 +33,11 @@ pub struct Teller<'a> {
 
 impl<'a> Teller<'a> {
     pub fn new(plan: &'a Plan, events: &[Event]) -> Self {
-        let told = events.iter().enumerate().filter(|(_, event)| event.kind == "fault").map(|(at, _)| at);
-        Self { faults: told.zip(plan.faults().map(|(_, fault)| fault)).collect(), references: BTreeSet::new() }
+        // An aimed fault is no step of the plan.
+        let planned = BTreeMap::from_iter(plan.faults().map(|(_, fault)| (format!("{fault:?}"), fault)));
+        let told = events.iter().enumerate().filter(|(_, event)| event.kind == "fault");
+        let faults = told.filter_map(|(at, event)| Some((at, *planned.get(&event.text)?))).collect();
+        Self { faults, references: BTreeSet::new() }
     }
 
     /// The fault of which the event with this number tells.
@@ -57,7 +60,9 @@ impl<'a> Teller<'a> {
         let cell = || CellId(number(0) as u16);
         let text = &event.text;
         let told = match event.kind {
-            "fault" => format!("fault: {}", words::fault(self.fault(at)?)),
+            "fault" => format!("fault: {}", self.fault(at).map_or_else(|| plain(&parse(text).0), words::fault)),
+            "act" => format!("{node} is asked: {}", plain(&parse(text).0)),
+            "recover-group" => format!("the operator runs `recover-group` {text}"),
             "start" => {
                 format!("{node} starts{}", if number(0) > 1 { format!(" (life {})", number(0)) } else { String::new() })
             }

@@ -1,7 +1,7 @@
 //! The ledger log, fraud detection, player protection and reports, against real processes.
 
 mod cases;
-mod log;
+pub mod log;
 mod protection;
 mod reports;
 mod watch;

@@ -1,4 +1,4 @@
-//! A witnessed cluster that began in an older format and loses nodes, and what its receipts and export then prove.
+//! A witnessed cluster that loses nodes, and what its receipts and export then prove.
 
 use std::{fs, path::Path};
 

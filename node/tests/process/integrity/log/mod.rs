@@ -5,5 +5,5 @@ mod crash;
 mod formats;
 mod keys;
 mod restore;
-mod support;
+pub mod support;
 mod witness;
