@@ -226,6 +226,17 @@ pub const SELDOM: &[Mark] = &[
     mark("feed.recent_forgotten", "A replica that tells others what its markets do has forgotten what came before."),
 ];
 
+/// What happens only in runs with aimed faults, and then to one node for seconds on end: the races of moves and splits
+/// need a node that is far behind.
+#[rustfmt::skip]
+pub const SPELLS: &[Mark] = &[
+    mark("topology.missed", "A node hears of no new topology unless it asks the meta leader."),
+    mark("topology.not_saved", "A node has no room to save the topology."),
+    mark("move.step_held", "A leader stalls between noting its members and reading its task."),
+    mark("split.held", "A leader stalls just before it proposes a split."),
+    mark("round.held", "A round waits for 60 ms between its making and its proposal."),
+];
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -243,6 +254,6 @@ mod tests {
     #[test]
     fn every_mark_in_the_code_is_listed_and_every_listed_one_is_in_the_code() {
         assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS, SETTINGS_MARKS].concat()));
-        assert_eq!(sources::names("seldom"), listed(SELDOM));
+        assert_eq!(sources::names("seldom"), listed(&[SELDOM, SPELLS].concat()));
     }
 }

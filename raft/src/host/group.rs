@@ -389,6 +389,9 @@ impl<M: Machine> RaftGroup<M> {
             if seldom!("round.delayed") {
                 timer::sleep(INJECTED_DELAY).await;
             }
+            if seldom!("round.held") {
+                timer::sleep(INJECTED_DELAY * 20).await;
+            }
             let Some(engine) = self.engine() else { return };
             let group = self.clone();
             engine.propose(body, move |why| group.rejected(number, why)).await;

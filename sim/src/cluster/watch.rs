@@ -112,6 +112,7 @@ pub struct Watch {
     miniature: bool,
     /// Chance, in thousandths, that what happens seldom happens.
     seldom: StdCell<u32>,
+    has_spells: bool,
     choices: u64,
     asked: RefCell<Table<(NodeId, &'static str), u64>>,
     marks: RefCell<Table<&'static str, u64>>,
@@ -208,6 +209,7 @@ impl Watch {
             mistake: setup.mistake.clone(),
             miniature: setup.tuning.miniature,
             seldom: StdCell::new(setup.seldom),
+            has_spells: setup.aimed > 0,
             choices: setup.choices,
             asked: RefCell::default(),
             marks: RefCell::default(),

@@ -13,7 +13,7 @@ use crate::{
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     meta::WithMeta,
-    reached, timer,
+    reached, seldom, timer,
     topology::{Change, GroupPlan, NodeState, Task, TaskKind, TaskReport},
 };
 
@@ -75,6 +75,9 @@ struct Mover<'a, M: Machine> {
 
 impl<M: Machine> Mover<'_, M> {
     async fn step(&self) -> Stage {
+        while seldom!("move.step_held") {
+            timer::sleep(STEP_PAUSE).await;
+        }
         let topology = self.cluster.read_linearizably().await.ok_or("the meta cell does not answer")?;
         let Some(plan) = topology.groups.get(&self.group.id()) else { return Ok("done".into()) };
         let Some(task) = &plan.task else { return Ok("done".into()) };

@@ -11,7 +11,7 @@ use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind},
-    plain, timer,
+    plain, seldom, timer,
     topology::{Change, NodeReport, NodeState, Refusal, Topology},
 };
 
@@ -75,7 +75,7 @@ impl<M: Machine> Cluster<M> {
         };
         match request {
             Request::Poll(topology) => {
-                topology.iter().for_each(|topology| self.host.adopt(topology.clone()));
+                topology.iter().for_each(|topology| self.hear_of(topology.clone()));
                 Response::Report(self.report())
             }
             Request::Fetch { known } => newer(*known),
@@ -178,8 +178,15 @@ impl<M: Machine> Cluster<M> {
             if let Some(Response::Topology(Some(topology))) =
                 self.ask_peer(peers[at], &request, self.poll_timeout()).await
             {
-                self.host.adopt(topology);
+                self.hear_of(topology);
             }
+        }
+    }
+
+    /// Nothing may depend on how soon a node hears of a topology in this way.
+    fn hear_of(&self, topology: Topology) {
+        if !seldom!("topology.missed") {
+            self.host.adopt(topology);
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     machine::Machine,
     meta::{MetaCommand, MetaOr, MetaVerdict, TOPOLOGY_SPACE as SPACE, WithMeta},
     seam::Disk,
+    seldom,
     topology::Topology,
 };
 
@@ -37,6 +38,9 @@ pub(super) async fn load(disk: &dyn Disk) -> Result<Option<Topology>, HostError>
 
 pub(super) async fn save(disk: &dyn Disk, topology: &Topology) -> io::Result<()> {
     let body = topology.encode();
+    if seldom!("topology.not_saved") {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
     disk.replace(FILE, [&crc32c::crc32c(&body).to_le_bytes()[..], &body].concat().into()).await
 }
 
@@ -63,7 +67,9 @@ impl<M: Machine> Cluster<M> {
     pub(super) async fn follow_meta(self: Arc<Self>) {
         let mut progress = self.meta().on_progress();
         loop {
-            self.adopt_record();
+            if !seldom!("topology.missed") {
+                self.adopt_record();
+            }
             if progress.changed().await.is_err() {
                 return;
             }

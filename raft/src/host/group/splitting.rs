@@ -19,7 +19,7 @@ use crate::{
     machine::Machine,
     plain,
     replica::Item,
-    timer,
+    seldom, timer,
 };
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(2);
@@ -57,6 +57,9 @@ impl<M: Machine> RaftGroup<M> {
                 group.end_split(&mut q);
             }
         };
+        while seldom!("split.held") {
+            timer::sleep(REJECTED_WAIT).await;
+        }
         // The entry names its term. Appended in a later one, it could follow a batch for these cells.
         engine.propose(plain::write(&(term, cells), vec![SPLIT]).into(), rejected).await;
     }

@@ -11,7 +11,10 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{ReplicaEntry, Watch, in_its_crate};
-use crate::{cluster::timers, oracles::Violation, rng};
+use crate::{cluster::timers, marks::SPELLS, oracles::Violation, rng};
+
+/// How long one of the [`SPELLS`] lasts. Another may follow it.
+const SPELL_US: u64 = 4_000_000;
 
 impl Hooks for Watch {
     fn mistake(&self) -> Option<&str> {
@@ -24,6 +27,10 @@ impl Hooks for Watch {
 
     fn seldom(&self, name: &'static str) -> bool {
         let Some(node) = self.node.get().filter(|_| self.seldom.get() > 0) else { return false };
+        if SPELLS.iter().any(|spell| spell.name == name) {
+            let choice = |more| rng::of(self.choices, &[0x5BE1, u64::from(node.0), xxh3_64(name.as_bytes()), more]);
+            return self.has_spells && choice(1 + (self.now_us.get() + choice(0) % SPELL_US) / SPELL_US) % 3 == 0;
+        }
         let mut asked = self.asked.borrow_mut();
         let count = asked.entry((node, name)).or_default();
         *count += 1;

@@ -45,6 +45,6 @@ pub(super) fn recovery(rng: &mut Rng) -> Profile {
     let mut profile = elastic(rng);
     profile.faults.retain(|kind| !kind.destroys());
     (profile.decaying, profile.fault_rate, profile.rate) = (0, profile.fault_rate / 4, profile.rate.min(20));
-    profile.features.lost_majorities = true;
+    (profile.features.lost_majorities, profile.seldom) = (true, profile.seldom.max(2));
     Profile { backup: true, recovery: true, groups: profile.groups.or(Some(1)), ..profile }
 }
