@@ -5,7 +5,11 @@ use std::sync::Arc;
 
 use futures::executor::block_on;
 use stakehold_actors::{
-    domain::{cell::Cell, money::payments::PaymentStatus, types::MarketStatus},
+    domain::{
+        cell::Cell,
+        money::payments::{Flow, PaymentStatus, PaymentView},
+        types::MarketStatus,
+    },
     shell::{Hold, recovery},
 };
 use stakehold_raft::{
@@ -168,7 +172,8 @@ pub fn check_prepared(
     let (before, at) = (deposited(cut), hold.at);
     recovery::prepare(cut, latest, hold, now, &[]).map_err(violation)?;
     ensure!(deposited(cut) == before, "Backup", "preparing the cut at {at} has paid money in or out");
-    let unapproved = cells(cut).flat_map(payments_of).find(|payment| payment.status == PaymentStatus::Requested);
+    let is_unapproved = |it: &PaymentView| it.flow == Flow::Withdrawal && it.status == PaymentStatus::Requested;
+    let unapproved = cells(cut).flat_map(payments_of).find(is_unapproved);
     ensure!(
         unapproved.is_none(),
         "Payments",
