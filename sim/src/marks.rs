@@ -42,9 +42,7 @@ pub const MARKS: &[Mark] = &[
     mark("order.cancelled_on_its_way", "An order comes that was taken in before a cancel-all."),
     mark("order.market_changed_meanwhile", "An order comes that was taken in before its market changed."),
     mark("order.bet_delay_served", "An order in play has waited for the bet delay."),
-    mark("order.waited_for_room", "An order's bet delay is over, and there is no room for it yet."),
     mark("order.tries_again_after_its_delay", "An order has served its bet delay, and something on its way is full."),
-    mark("fund.waited_for_room", "An order was taken in, and its wallet's cell has no room for its funding yet."),
     mark("order.leadership_lost_in_funding", "The node that waits for an order's verdict leads its market no longer."),
 
     // -- money on its way back --
@@ -193,6 +191,13 @@ pub const RECOVERY_MARKS: &[Mark] = &[
     mark("recover.without_a_majority", "A new cluster is made although a group has lost its majority."),
 ];
 
+/// What needs the full queues of the `little-room` scenario.
+#[rustfmt::skip]
+pub const ROOM_MARKS: &[Mark] = &[
+    mark("order.waited_for_room", "An order's bet delay is over, and there is no room for it yet."),
+    mark("fund.waited_for_room", "An order was taken in, and its wallet's cell has no room for its funding yet."),
+];
+
 /// What only the `settings` scenario can reach.
 pub const SETTINGS_MARKS: &[Mark] =
     &[mark("settings.changed", "The storage nodes agree on another value of a setting.")];
@@ -253,7 +258,7 @@ mod tests {
 
     #[test]
     fn every_mark_in_the_code_is_listed_and_every_listed_one_is_in_the_code() {
-        assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS, SETTINGS_MARKS].concat()));
+        assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS, ROOM_MARKS, SETTINGS_MARKS].concat()));
         assert_eq!(sources::names("seldom"), listed(&[SELDOM, SPELLS].concat()));
     }
 }

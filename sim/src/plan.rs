@@ -131,6 +131,32 @@ impl Setup {
         self.tuning.pipes.is_some() || self.tuning.miniature || self.net.kb_per_s.is_some()
     }
 
+    fn check_step(&self, what: &What) -> Result<(), String> {
+        let named = match what {
+            What::Act(PlannedAct { node, act: Act::RecoverGroup { survivors }, .. }) => {
+                [survivors, &[*node][..]].concat()
+            }
+            What::Call(PlannedCall { node, .. }) | What::Act(PlannedAct { node, .. }) => vec![*node],
+            What::Fault(fault) => fault.nodes(),
+        };
+        if let Some(node) = named.iter().find(|node| !(1..=self.nodes).contains(node)) {
+            return Err(format!("it has {} nodes, and a step names another: {node}", self.nodes));
+        }
+        let (oldest, newest) = (format::OLDEST_SERVED, format::NEWEST);
+        match *what {
+            What::Fault(Fault::Install { format, .. }) if !(oldest..=newest).contains(&format) => {
+                Err(format!("formats are {oldest} to {newest}, and a step installs another: {format}"))
+            }
+            What::Fault(Fault::Operate(_)) if self.founders.is_none() => {
+                Err("a step changes the members, and the setup has no `founders`".into())
+            }
+            What::Fault(Fault::Retune { heartbeat_ms, election_ms, .. }) => {
+                self.tuning.allows(heartbeat_ms, election_ms)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// # Errors
     /// A sentence, when no cluster can be set up like this.
     pub fn check(&self) -> Result<(), String> {
@@ -326,34 +352,13 @@ impl Plan {
         if setup.format != FORMAT {
             return Err(failed(number, format!("it has format {}, this program knows {FORMAT}", setup.format)));
         }
-        let steps = lines.map(|(number, line)| serde_json::from_str(line).map_err(|e| failed(number, e.to_string())));
-        let mut steps: Vec<Step> = steps.collect::<Result<_, _>>()?;
-        let nodes = setup.nodes;
         setup.check().map_err(|error| failed(number, error))?;
-        let stranger = |step: &&Step| match &step.what {
-            What::Call(PlannedCall { node, .. }) | What::Act(PlannedAct { node, .. }) => !(1..=nodes).contains(node),
-            What::Fault(fault) => fault.nodes().iter().any(|node| !(1..=nodes).contains(node)),
+        let step = |line| {
+            let step: Step = serde_json::from_str(line).map_err(|error| error.to_string())?;
+            setup.check_step(&step.what).map(|()| step)
         };
-        let no_program = |step: &&Step| {
-            matches!(&step.what, What::Fault(Fault::Install { format, .. })
-                if !(format::OLDEST_SERVED..=format::NEWEST).contains(format))
-        };
-        if let Some(step) = steps.iter().find(no_program) {
-            let known = format!("formats are {} to {}", format::OLDEST_SERVED, format::NEWEST);
-            return Err(failed(number, format!("{known}, and a step installs another: {:?}", step.what)));
-        }
-        if let Some(step) = steps.iter().find(stranger) {
-            return Err(failed(number, format!("it has {nodes} nodes, and a step names another: {:?}", step.what)));
-        }
-        if setup.founders.is_none() && steps.iter().any(|step| matches!(step.what, What::Fault(Fault::Operate(_)))) {
-            return Err(failed(number, "a step changes the members, and the setup has no `founders`".into()));
-        }
-        for step in &steps {
-            if let What::Fault(fault @ Fault::Retune { heartbeat_ms, election_ms, .. }) = &step.what {
-                let allowed = setup.tuning.allows(*heartbeat_ms, *election_ms);
-                allowed.map_err(|why| failed(number, format!("{why}: {fault:?}")))?;
-            }
-        }
+        let steps = lines.map(|(number, line)| step(line).map_err(|error| failed(number, error)));
+        let mut steps: Vec<Step> = steps.collect::<Result<_, _>>()?;
         steps.sort_by_key(|step| step.at);
         Ok(Self { setup, steps })
     }
@@ -423,11 +428,13 @@ mod tests {
             let what = What::Fault(Fault::Operate(Operation::Drain { node: 1 }));
             Plan { setup: Setup { founders, ..plan.setup.clone() }, steps: vec![Step { at: 0, what }] }.to_string()
         };
+        let survivor = r#"{"at":0,"act":{"node":1,"by":"Operator","act":{"recover_group":{"survivors":[1,99]}}}}"#;
         for (text, part) in [
             ("", "it is empty"),
             ("{}", "line 1"),
             (typo.as_str(), "nodez"),
             (stranger.as_str(), "a step names another"),
+            (&format!("{}\n\n{survivor}", grouped(2, format::NEWEST).trim()), "line 3"),
             (&retuned(100, (250, 501)), "the longest of any node"),
             (&retuned(100, (200, 500)), "no node starts"),
             (&grouped(0, format::NEWEST), "`groups` is from 1"),

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     cluster::{coverage, meetings},
-    marks::{ELASTIC_MARKS, MARKS, Mark, RECOVERY_MARKS, SETTINGS_MARKS},
+    marks::{ELASTIC_MARKS, MARKS, Mark, RECOVERY_MARKS, ROOM_MARKS, SETTINGS_MARKS},
     overlay,
 };
 
@@ -111,6 +111,7 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
         "elastic" => ELASTIC_MARKS,
         "settings" => SETTINGS_MARKS,
         "recovery" => RECOVERY_MARKS,
+        "little-room" => ROOM_MARKS,
         _ => MARKS,
     };
     let mut totals = Totals { wanted, ..Totals::default() };
@@ -244,7 +245,10 @@ impl Totals {
     fn print_coverage(&self) {
         let (met, strangers) = (self.pairs.len(), self.strangers());
         let never = if strangers.is_empty() { String::new() } else { format!("; never {}", strangers.join(", ")) };
-        println!("{met} of {} pairs of features met in a market or an account{never}", met + strangers.len());
+        // Orders meet non-runners in scenarios that mix nothing.
+        if met > 1 {
+            println!("{met} of {} pairs of features met in a market or an account{never}", met + strangers.len());
+        }
         if !self.undecided.is_empty() {
             println!(
                 "with the seeds {:?} it cannot be decided whether an order explains what clients saw",

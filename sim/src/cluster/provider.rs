@@ -77,6 +77,10 @@ impl SimProvider {
         Driver::new(exchange, vec![self.clone()])
     }
 
+    pub fn has_pending(&self) -> bool {
+        lock(&self.books).records().any(|record| record.status == Status::Pending)
+    }
+
     /// Ends each pending payment with this chance in a hundred, and returns their references.
     pub fn end_payments(&self, chance: u64) -> Vec<String> {
         let (mut books, mut dice) = (lock(&self.books), lock(&self.dice));

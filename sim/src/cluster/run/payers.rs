@@ -2,7 +2,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 use stakehold_actors::{
@@ -29,11 +32,17 @@ pub(super) struct Payers {
     pub provider: Arc<SimProvider>,
     /// The life of each node in which its driver was last started.
     drivers: BTreeMap<NodeId, u64>,
+    /// A reconciliation has run after the last payment ended.
+    is_reconciled: Arc<AtomicBool>,
 }
 
 impl Payers {
     pub fn new(choices: u64) -> Self {
-        Self { provider: SimProvider::new(Books::default(), rng::of(choices, &[0x9A1D])), drivers: BTreeMap::new() }
+        Self {
+            provider: SimProvider::new(Books::default(), rng::of(choices, &[0x9A1D])),
+            drivers: BTreeMap::new(),
+            is_reconciled: Arc::default(),
+        }
     }
 }
 
@@ -55,6 +64,7 @@ impl Run {
                 life.spawn(|exchange| provider.driver(exchange).run());
             }
         }
+        let is_reconciled = payers.is_reconciled.clone();
         let (payments, mut dice) = (self.payments(), Rng::new(rng::of(self.setup.choices, &[0x9A7E, self.now])));
         provider.check_payouts(&payments).unwrap_or_else(|violation| self.watch.violated(violation));
         let is_raised =
@@ -69,6 +79,16 @@ impl Run {
             life.spawn(
                 |exchange| async move { drop(provider.driver(exchange).follow_hint(Provider::Generic, &key).await) },
             );
+        }
+        // A checkout can be paid although the exchange has given it up. If its webhook is lost, only this finds it.
+        if payments.iter().any(|payment| payment.status.is_unfinished()) || provider.has_pending() {
+            is_reconciled.store(false, Relaxed);
+        } else if self.resting && !is_reconciled.load(Relaxed) && dice.percent(10) {
+            let provider = provider.clone();
+            life.spawn(|exchange| async move {
+                let report = provider.driver(exchange).reconcile(0, &|_| ()).await;
+                is_reconciled.fetch_or(report.error.is_none(), Relaxed);
+            });
         }
         // A hold that outlasts the faults would outlast the run.
         let requested = payments.iter().find(|payment| payment.status == PaymentStatus::Requested);
@@ -98,13 +118,17 @@ impl Run {
 
     /// Returns what it still waits for, in a sentence.
     pub(super) fn check_payments(&self) -> Option<String> {
-        let provider = &self.payers.as_ref()?.provider;
+        let Payers { provider, is_reconciled, .. } = self.payers.as_ref()?;
         if let Some(payment) = self.payments().iter().find(|payment| payment.status.is_unfinished()) {
             return Some(format!("{payment:?} has not ended"));
         }
         let ours =
             self.watch.books(|books| books.cells.all().map(|id| provider::providers_account(books.cell(id))).sum());
-        provider.check_balance(ours).unwrap_or_else(|violation| self.watch.violated(violation));
+        let violation = provider.check_balance(ours).err()?;
+        if !is_reconciled.load(Relaxed) {
+            return Some(format!("no reconciliation has ended, and {}", violation.message));
+        }
+        self.watch.violated(violation);
         None
     }
 }
