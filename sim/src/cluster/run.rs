@@ -165,6 +165,8 @@ pub struct Run {
     faults: u64,
     /// Nodes through which everything was audited at the end.
     audited: BTreeSet<NodeId>,
+    /// The topology's version when the first of them was asked.
+    audited_topology: Option<u64>,
     programs: Programs,
     leaving: Leaving,
     throttled: Throttled,
@@ -258,6 +260,7 @@ impl Run {
             now: 0,
             faults: 0,
             audited: BTreeSet::new(),
+            audited_topology: None,
             undecided: 0,
             ruin: Ruin::default(),
             failing: BTreeMap::new(),

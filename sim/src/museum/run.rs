@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 64] = [
+const PLANS: [&str; 70] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -29,6 +29,7 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/cell-is-not-handed-back-to-a-slow-disk.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
+    include_str!("../../corpus/deposed-leader-reports-no-move.plan"),
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
     include_str!("../../corpus/feed-in-a-minority-ends.plan"),
     include_str!("../../corpus/feed-that-gets-no-image-ends.plan"),
@@ -46,6 +47,7 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/late-word-of-a-deposed-leader-hides-no-successor.plan"),
+    include_str!("../../corpus/leader-acts-on-no-move-that-has-ended.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/leader-who-has-slept-takes-no-order-in.plan"),
     include_str!("../../corpus/leader-who-is-cut-off-lets-nobody-in-with-the-old-delay.plan"),
@@ -54,6 +56,7 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
+    include_str!("../../corpus/move-promotes-no-replica-of-an-earlier-stay.plan"),
     include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
     include_str!("../../corpus/no-order-passes-one-that-tries-again.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
@@ -62,6 +65,7 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/node-that-removed-its-last-snapshot-starts-again.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
+    include_str!("../../corpus/old-topology-deletes-no-replica.plan"),
     include_str!("../../corpus/order-after-a-cancel-all-outlasts-its-leader.plan"),
     include_str!("../../corpus/order-is-funded-while-its-wallet-pays.plan"),
     include_str!("../../corpus/order-that-expires-at-its-wallet-has-a-verdict.plan"),
@@ -69,11 +73,13 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
+    include_str!("../../corpus/removed-node-takes-no-peer-for-an-old-one.plan"),
     include_str!("../../corpus/repeat-joins-a-bet-delay-that-was-shortened-since.plan"),
     include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
     include_str!("../../corpus/restore-takes-no-acknowledgement-before-its-receiver.plan"),
     include_str!("../../corpus/snapshot-gets-through-a-thin-link.plan"),
     include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),
+    include_str!("../../corpus/split-of-an-earlier-term-is-void.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/suspension-ends-an-order-that-the-last-leader-had.plan"),

@@ -3,7 +3,7 @@
 
 use stakehold_actors::api::{NewOrder, Request};
 
-use crate::plan::{Fault, Plan, PlannedAct, PlannedCall, Step, What};
+use crate::plan::{Act, Fault, Plan, PlannedAct, PlannedCall, Step, What};
 
 /// Below this a cluster might not come to rest in time, and anything would fail.
 const REST_MS: u64 = 20_000;
@@ -111,6 +111,11 @@ fn fewer_nodes(plan: &mut Plan) -> bool {
     plan.setup.founders = plan.setup.founders.map(|founders| founders.min(nodes - 1));
     plan.steps.retain_mut(|step| match &mut step.what {
         What::Fault(fault) => fault.nodes().iter().all(|node| *node < nodes),
+        What::Act(PlannedAct { node, act: Act::RecoverGroup { survivors }, .. }) => {
+            *node = (nodes - 1).min(*node);
+            survivors.retain(|survivor| *survivor < nodes);
+            true
+        }
         What::Call(PlannedCall { node, .. }) | What::Act(PlannedAct { node, .. }) => {
             *node = (nodes - 1).min(*node);
             true

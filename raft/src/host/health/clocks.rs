@@ -344,6 +344,10 @@ async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Durat
         );
     }
     let Ok(Ok(body)) = answer else { return };
+    // A refusal, as a removed node gets it, says nothing of the peer's format.
+    if body.is_empty() {
+        return;
+    }
     let report = Report::take(body);
     host.batcher.formats.learn(peer, report.map_or(crate::host::formats::FIRST, |report| report.format));
     if let Some(Report { now_ms: theirs, reaches, poor_disk, lease, .. }) = report {

@@ -414,6 +414,9 @@ impl Run {
     /// The books, summed by the cluster itself, and whatever else is read at the end, through the next node.
     fn audit(&mut self) {
         let Some(id) = self.nodes.keys().copied().find(|id| !self.audited.contains(id)) else { return };
+        if self.audited.is_empty() {
+            self.audited_topology = self.topology().map(|topology| topology.version);
+        }
         self.audited.insert(id);
         self.rest_until = self.rest_until.max(self.now + AUDIT_US);
         let mut accounts: Vec<AccountId> =

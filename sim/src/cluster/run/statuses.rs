@@ -10,6 +10,10 @@ use crate::oracles::Violation;
 impl Run {
     /// What an operator is told of the nodes and cells is so: at rest nobody takes over from anybody.
     pub(super) fn compare_statuses(&self) {
+        // The planner has begun another move since, so a status may have been true when it was given.
+        if self.audited_topology != self.topology().map(|topology| topology.version) {
+            return;
+        }
         for asked in self.nodes.keys() {
             let wrong = match self.clients.answer(STATUSES - u64::from(asked.0)) {
                 Some(Ok(Response::Status(status))) => self.wrong_cell(status).or_else(|| self.wrong_node(status)),

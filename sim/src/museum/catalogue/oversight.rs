@@ -2,7 +2,7 @@
 
 use crate::museum::exhibit::{
     Exhibit,
-    Level::{Cluster, Core},
+    Level::{Cluster, Core, Plan},
     Need::*,
 };
 
@@ -38,16 +38,18 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Prices get `BUSY` if others for the same match arrive during their test." },
     Exhibit { name: "backup.served_before_the_founding", layer: "backup", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
         what: "A node that lacks the founding record tells the shipper of another cluster, which ends it." },
-    Exhibit { name: "move.task_read_locally", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Recovery],
+    Exhibit { name: "format.refusal_is_an_old_peer", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
+        what: "A removed node takes its peers' refusals for an old release, and advises to stop all nodes." },
+    Exhibit { name: "move.task_read_locally", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
         what: "A leader goes on with a move that its own node still knows." },
-    Exhibit { name: "move.reported_by_a_deposed_leader", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Recovery],
+    Exhibit { name: "move.reported_by_a_deposed_leader", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
         what: "A deposed leader reports the end of a move with its old members." },
-    Exhibit { name: "move.old_replica_adopted", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Recovery],
+    Exhibit { name: "move.old_replica_adopted", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
         what: "A move promotes a replica from an earlier stay, which its node is about to delete." },
-    Exhibit { name: "move.deleted_by_an_old_topology", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Recovery],
+    Exhibit { name: "move.deleted_by_an_old_topology", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
         what: "A node deletes a replica without asking whether it is needed again." },
     Exhibit { name: "split.overtakes_a_round", layer: "consensus", level: Cluster, oracle: "Crash", also: &[], needs: &[Recovery],
         what: "A split is proposed ahead of a round for the cells that leave." },
-    Exhibit { name: "split.of_another_term", layer: "consensus", level: Cluster, oracle: "Crash", also: &[], needs: &[Recovery],
+    Exhibit { name: "split.of_another_term", layer: "consensus", level: Plan, oracle: "Crash", also: &[], needs: &[],
         what: "A split takes effect in a later term than it was proposed in." },
 ];
