@@ -54,7 +54,7 @@ fn what_lays_a_market_open_counts_with_all_its_money() {
         (
             |rig, market| {
                 rig.ok(Command::SetDelayRules { market, rules: DelayRules { firm: true, fill_or_kill: false } });
-                Command::SetDelayRules { market, rules: DelayRules { firm: false, fill_or_kill: false } }
+                Command::SetDelayRules { market, rules: DelayRules { firm: true, fill_or_kill: true } }
             },
             true,
         ),
@@ -70,6 +70,17 @@ fn what_lays_a_market_open_counts_with_all_its_money() {
             assert_eq!(rig.waits(KEY, command).is_some(), exposes && unmatched > THRESHOLD, "act {at}, {unmatched}");
         }
     }
+}
+
+#[test]
+fn one_person_does_not_loosen_the_delay_of_an_empty_market() {
+    let mut rig = office(NEWEST, THRESHOLD);
+    let market = rig.market_with(MarketDefinition { bet_delay_s: 5, ..definition() }, Catalogue::default());
+    let rules = |firm| Command::SetDelayRules { market, rules: DelayRules { firm, fill_or_kill: true } };
+    assert_eq!(rig.waits(KEY, rules(true)), None);
+    let approval = rig.waits(KEY, rules(false)).unwrap();
+    assert_eq!(rig.decide(BOB, approval, true), Ok(ActOutcome::Done));
+    assert_eq!(rig.waits(KEY, rules(false)), None, "it is not firm any more");
 }
 
 #[test]

@@ -112,10 +112,14 @@ impl Cell {
                 exposing(market, &|market| hastens(now, market, Some(*bet_delay_s)))
             }
             Command::Reconcile { market } => exposing(market, &|market| hastens(now, market, None)),
-            Command::SetDelayRules { market, rules } => exposing(market, &|market| {
-                let old = market.delay_rules();
-                old.firm && !rules.firm || rules.fill_or_kill && !old.fill_or_kill
-            }),
+            // It cannot be undone in play, so it also exposes all the money that comes later.
+            Command::SetDelayRules { market, rules } if !rules.firm && self.market(*market)?.delay_rules().firm => {
+                let market = self.market(*market).filter(|_| is_bounded)?;
+                (!market.in_play() && market.status() != MarketStatus::Closed).then_some(ALWAYS_TRADER)
+            }
+            Command::SetDelayRules { market, rules } => {
+                exposing(market, &|market| rules.fill_or_kill && !market.delay_rules().fill_or_kill)
+            }
             Command::Match { call, .. } => self.scrutiny_of_match(now, call, is_bounded),
             Command::Sportsbook(command) => self.scrutiny_of_book(actor, command, is_bounded).filter(|_| is_staff),
             // A lower commission applies to all of the account's future winnings.

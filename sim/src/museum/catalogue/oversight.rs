@@ -24,8 +24,6 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "The market does not hear of a write-off, and goes on holding the gains." },
     Exhibit { name: "restore.unsent_needs_no_approval", layer: "money", level: Cluster, oracle: "Payments", also: &[], needs: &[Recovery],
         what: "A restore sends a withdrawal that the old cluster may have rejected." },
-    Exhibit { name: "restore.resumes_unreconciled", layer: "money", level: Cluster, oracle: "Payments", also: &[], needs: &[Recovery],
-        what: "A restored exchange resumes before it has asked the provider what it paid." },
     Exhibit { name: "recovery.withdrawals_not_held", layer: "protection", level: Cluster, oracle: "Bars", also: &[], needs: &[Features],
         what: "Whoever has recovered a password can withdraw at once." },
     Exhibit { name: "recovery.link_never_expires", layer: "protection", level: Core, oracle: "Reference", also: &[], needs: &[],
