@@ -63,6 +63,8 @@ pub struct OrderTask {
     is_short: bool,
     /// The part of the bet delay that this task serves: all, unless it is firm.
     wait_ms: u64,
+    /// A retry of its call would serve a bet delay again. Earlier orders of the call may be in a firm one.
+    is_costly_to_retry: bool,
     span: Span,
 }
 
@@ -94,6 +96,7 @@ impl OrderTask {
         });
         let order = InFlightOrder::new(instruction, delay_ms, admission.good_until);
         let span = span.child("order", replica.id);
+        let is_costly_to_retry = wait_ms > 0 || delay_ms > 0 && key.index > 0;
         Self {
             leaders,
             replica,
@@ -106,6 +109,7 @@ impl OrderTask {
             fundings,
             is_short: false,
             wait_ms,
+            is_costly_to_retry,
             span,
         }
     }
@@ -165,7 +169,7 @@ impl OrderTask {
         self.submit_with_retries(needed).await
     }
 
-    /// Submits the order in its turn. After a bet delay it retries while a queue on its path is full.
+    /// Submits the order in its turn. With a bet delay it retries while a queue on its path is full.
     async fn submit_with_retries(&mut self, mut needed: Needed) -> OrderResult {
         let (mut first_try, mut share) = (None, None);
         loop {
@@ -187,7 +191,7 @@ impl OrderTask {
                 }
             }
             // Without a bet delay, the client can retry at no cost.
-            let since = (self.wait_ms > 0).then(|| *first_try.get_or_insert_with(Instant::now));
+            let since = self.is_costly_to_retry.then(|| *first_try.get_or_insert_with(Instant::now));
             let result = self.submit(needed, via_wallet).await;
             let Some(pause) = since.and_then(|since| self.retry_pause(&result, since)) else { return result };
             reached!("order.tries_again_after_its_delay");
