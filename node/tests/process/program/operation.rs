@@ -25,8 +25,9 @@ fn stop(mut node: Running) -> String {
 
 /// Warnings and errors, except those that correctly report an overloaded test machine.
 pub fn warnings(log: &str) -> Vec<&str> {
-    let overload =
-        |line: &str| ["processor time", "for each sync", "two heartbeats"].iter().any(|text| line.contains(text));
+    let overload = |line: &str| {
+        ["processor time", "for each sync", "two heartbeats", "or too slowly"].iter().any(|text| line.contains(text))
+    };
     log.lines().filter(|line| (line.contains(" WARN ") || line.contains(" ERROR ")) && !overload(line)).collect()
 }
 
