@@ -23,8 +23,9 @@ use stakehold_raft::CellId;
 use self::payments::PaymentRequest;
 pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
 use crate::domain::{
-    command::OrderKey,
     containers::paging::Paged,
+    customers::protection::{ProtectionChange, ProtectionView},
+    ledger::Checkpoint,
     listing::{
         browse::{Browse, Browsed},
         catalogue::{MarketRow, MarketState, MarketUpdate},
@@ -33,38 +34,30 @@ use crate::domain::{
         options::{MarketOptions, NonRunners},
     },
     matches::{MatchCall, MatchView},
-    money::{
-        ledger::Checkpoint,
-        payments::{PaymentKey, PaymentView},
-    },
     ordering::{
         batch::{Amendments, Batch, BatchOutcome},
         cash_out::{CashOut, CashedOut, Quote},
         delay::DelayRules,
+        instruction::OrderKey,
         order_details::{OrderDetail, OrderFacts, OrderRefs},
         starting_price::StartingPrices,
     },
-    oversight::{
-        admin::{Actor, ApprovalId, Roles, StaffId},
-        protection::{ProtectionChange, ProtectionView},
-    },
+    payments::{PaymentKey, PaymentView},
     reads::{
         cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
         market_data::{DepthView, HistoryQuery, PositionView, RunnerHistory, TradesPage, TradesQuery},
     },
     sportsbook::HouseTotals,
     types::{
-        AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
-        Reference, Refusal, RunnerId,
+        AccountId, Actor, ApprovalId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView,
+        Persistence, Reference, Refusal, Roles, RunnerId, StaffId,
     },
 };
 pub use crate::domain::{
-    command::WhichOrder,
-    ordering::batch::NewOrder,
-    reads::views::{
-        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
-        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
-    },
+    ordering::{batch::NewOrder, instruction::WhichOrder},
+    reads::views::{Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage, RunnerView, Trade},
+    trading::depth::{BookView, RunnerBook},
+    wallet::views::{AccountSummary, AccountView, StatementLine, WalletReceipt},
 };
 
 /// The authenticated caller, which the gateway derives from the token.

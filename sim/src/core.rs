@@ -29,8 +29,9 @@ use std::{any::Any, collections::VecDeque, ops::Range, panic::AssertUnwindSafe};
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Command, Effect, Instruction, Verdict},
-    format,
+    command::{Command, Effect, Verdict},
+    ordering::instruction::Instruction,
+    past::format,
     types::{AccountId, EventId, MarketId, Minor},
 };
 use stakehold_raft::{

@@ -5,12 +5,13 @@
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use stakehold_actors::domain::{
-    command::{Command, Fund},
+    command::Command,
     market::{BET_DELAY_MAX_S, VOLUME_MAX},
-    money::wallet::{MAX_BALANCE, MAX_NAME},
+    ordering::instruction::Fund,
     sportsbook::BookCommand,
     trading::settlement::BASIS_POINTS,
     types::Minor,
+    wallet::{MAX_BALANCE, MAX_NAME},
 };
 
 use crate::rng::Rng;

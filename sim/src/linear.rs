@@ -24,7 +24,7 @@ use attempts::{Joined, joined, without_other_markets_refusals};
 use market::Market;
 use search::{Unexplained, search};
 use stakehold_actors::domain::{
-    command::OrderKey,
+    ordering::instruction::OrderKey,
     types::{AccountId, MarketId, MarketStatus, Minor, Reference, Refusal},
 };
 use wallet::Wallet;

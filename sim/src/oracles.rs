@@ -27,9 +27,10 @@ use std::{
 use stakehold_actors::{
     api::AuditView,
     domain::{
-        command::{Command, Effect, OrderKey, Verdict},
-        oversight::admin::ApprovalId,
-        records::FillKind,
+        command::{Command, Effect, Verdict},
+        ordering::instruction::OrderKey,
+        reads::fills::FillKind,
+        types::ApprovalId,
     },
 };
 use stakehold_raft::{

@@ -13,7 +13,7 @@ mod tuning;
 use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::{api::Request, domain::format};
+use stakehold_actors::{api::Request, domain::past::format};
 use stakehold_raft::{Cells, grouping::Grouping};
 
 pub use self::{
@@ -92,7 +92,7 @@ pub struct Setup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thinned: Option<NonZeroU32>,
     /// The newest format that the program knows which all nodes run at first: see
-    /// [`format`](mod@stakehold_actors::domain::format). Another is installed by [`Fault::Install`].
+    /// [`format`](mod@stakehold_actors::domain::past::format). Another is installed by [`Fault::Install`].
     #[serde(default = "newest_format", skip_serializing_if = "is_newest_format")]
     pub knows: u16,
     /// The known mistake that the code makes in this run.

@@ -4,13 +4,11 @@
 
 use super::{Request, payments::PaymentRequest, sportsbook::BookRequest};
 use crate::domain::{
-    money::payments::{Flow, StaffStep},
-    oversight::{
-        admin::{
-            Role::{Auditor, Odds, Payments, Risk, Support, Trader},
-            Roles,
-        },
-        login::Scope,
+    customers::keys::Scope,
+    payments::{Flow, StaffStep},
+    types::{
+        Role::{Auditor, Odds, Payments, Risk, Support, Trader},
+        Roles,
     },
 };
 

@@ -3,7 +3,7 @@
 use futures::future::BoxFuture;
 use stakehold_raft::{CellId, NodeId, journal::Position};
 
-use crate::domain::oversight::ledger_log::LedgerLog;
+use crate::domain::ledger::log::LedgerLog;
 
 /// Answers the requests that nodes exchange about their logs. The exchange carries them as opaque bytes.
 pub trait LogHandler: Send + Sync + 'static {

@@ -1,10 +1,10 @@
-//! The requests about [payments](crate::domain::money::payments) through a provider.
+//! The requests about [payments](crate::domain::payments) through a provider.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Access, Kind, Retry, RoutingKey};
 use crate::domain::{
-    money::payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
+    payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
     types::{AccountId, Minor, Reference},
 };
 

@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 use super::{Access, Kind, Request, Response, Retry, RoutingKey, spec::HEAVY_COST};
 use crate::domain::{
     containers::paging::{Paged, ROWS_MAX},
-    listing::validation::{InvalidField, within},
     ordering::batch::BatchRefusal,
-    sportsbook::{
-        FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketId, TicketRequest, Withheld,
+    sportsbook::{FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketRequest, Withheld},
+    types::{
+        AccountId, EventId, MarketId, Reference, TicketId,
+        validation::{InvalidField, within},
     },
-    types::{AccountId, EventId, MarketId, Reference},
 };
 
 /// Tickets in a page that cost as much as one request.

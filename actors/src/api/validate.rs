@@ -3,14 +3,17 @@
 use super::{ApiError, Request, payments::PaymentRequest};
 use crate::domain::{
     containers::paging::{PAGE_MAX, ROWS_MAX},
-    listing::validation::{InvalidField, entries, require, within},
-    market::RUNNERS_MAX,
     ordering::{
         batch::{CHANGES_MAX, check_count},
         cash_out::check_share,
     },
     reads::market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
-    types::{MarketDefinition, MarketResult::FinishingOrder},
+    types::{
+        MarketDefinition,
+        MarketResult::FinishingOrder,
+        RUNNERS_MAX,
+        validation::{InvalidField, entries, require, within},
+    },
 };
 
 impl Request {

@@ -20,20 +20,30 @@
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
 //! are listed in `docs/architecture.md`, section 3.
 
+pub mod acts;
 pub mod archive;
 pub mod cell;
 pub mod command;
 pub mod containers;
-pub mod format;
+pub mod corrections;
+pub mod customers;
+pub mod deadlines;
+pub mod ledger;
+pub mod lifecycle;
 pub mod listing;
 pub mod market;
+pub mod markets;
 pub mod matches;
-pub mod money;
 pub mod ordering;
 pub mod oversight;
+pub mod past;
+pub mod payments;
 pub mod reads;
 pub mod records;
 pub mod retries;
+pub mod rules;
 pub mod sportsbook;
+pub mod staff;
 pub mod trading;
 pub mod types;
+pub mod wallet;

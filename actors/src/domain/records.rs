@@ -5,18 +5,20 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{
+use crate::domain::{
+    acts::Act,
+    customers::{cases::Case, login::LoginKind, protection::ProtectionEvent},
+    ledger::{Account, Checkpoint, Posting},
     listing::{catalogue::MarketState, events::Event},
-    money::ledger::{Account, Checkpoint, Posting},
     ordering::{
         cash_out::CashOutRecord,
         order_details::{LapseReason, OrderRefs},
         starting_price::SpTerms,
     },
-    oversight::{admin::Act, cases::Case, protection::ProtectionEvent},
-    reads::views::Few,
+    payments::PaymentKind,
+    reads::{fills::Fill, views::Few},
     sportsbook::Ticket,
-    types::{AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side},
+    types::{AccountId, Minor, OrderView, Reference},
 };
 
 /// Postings or balances per record.
@@ -77,7 +79,7 @@ pub enum Record {
     /// A case when it is opened, and after each review.
     Case(Box<Case>),
     /// A deposit, a withdrawal, or a later step of one. Its postings follow. Through a provider, the reference is the
-    /// [payment's id](super::money::payments::PaymentId).
+    /// [payment's id](crate::domain::payments::PaymentId).
     Payment {
         account: AccountId,
         kind: PaymentKind,
@@ -92,63 +94,4 @@ pub enum Record {
         fill: Fill,
         correction: u64,
     },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum LoginKind {
-    Login,
-    /// A password, factor, key or set of recovery codes was added or replaced, or a factor was removed.
-    Credentials,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum PaymentKind {
-    Deposit,
-    /// An instant withdrawal, without a provider.
-    Withdrawal,
-    Refund,
-    Chargeback,
-    /// A dispute was won, or replaced by a refund.
-    ChargebackReversal,
-    /// The money has left the wallet, and is still in the exchange.
-    PayoutRequest,
-    /// The provider or staff have paid.
-    Payout,
-    /// The money of a request is back in the wallet.
-    PayoutFailure,
-    /// The money of a payout is back in the wallet.
-    PayoutReturn,
-    /// A refund has failed, and its money is back in the wallet.
-    RefundReversal,
-}
-
-/// One side of a match. It does not name the other side.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fill {
-    pub account: AccountId,
-    pub market: MarketId,
-    pub runner: RunnerId,
-    /// The match's index among its runner's, from 0. With market and runner it identifies the match.
-    pub position: u32,
-    pub order: OrderId,
-    pub side: Side,
-    /// Odds in hundredths, before any reduction.
-    pub price: u32,
-    pub size: Minor,
-    /// Whether this side's order was the incoming one.
-    pub taker: bool,
-    pub kind: FillKind,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum FillKind {
-    /// A back and a lay met in the book.
-    Direct,
-    /// One leg of a cross-match.
-    Cross,
-    /// From the runner's auction, where the later order counts as the taker. It is not a public trade.
-    StartingPrice,
 }

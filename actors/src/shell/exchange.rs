@@ -55,15 +55,16 @@ use crate::{
     },
     domain::{
         cell::Cell,
-        listing::catalogue::MarketState,
-        money::payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
-        oversight::{
-            admin::{AdminCommand, AdminOutcome, AdminRequest, HOME},
+        command::AdminCommand,
+        customers::{
             login::{LoginOutcome, LoginRequest},
             notices::Notice,
         },
+        listing::catalogue::MarketState,
+        oversight::{AdminOutcome, AdminRequest},
+        payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
         sportsbook::HouseTotals,
-        types::{AccountId, MarketId, Refusal},
+        types::{AccountId, HOME, MarketId, Refusal},
     },
 };
 

@@ -4,13 +4,10 @@ use std::sync::Arc;
 
 use super::settings::{Ballot, PROVIDERS, Settings};
 use crate::domain::{
+    customers::cases::DAY_MS,
     listing::options::NonRunners,
-    money::{
-        decimals::Decimals,
-        payments::{Provider, StaffTerms, Terms},
-    },
-    oversight::cases::DAY_MS,
-    types::Minor,
+    payments::{StaffTerms, Terms},
+    types::{Minor, Provider, decimals::Decimals},
 };
 
 /// Capacity limits and timeouts.

@@ -27,11 +27,12 @@ use self::metrics::{CommitLatency, OutboxAge};
 use super::failure::{BUSY, Failure};
 use crate::domain::{
     cell::Cell,
-    command::{Command, Effect, OrderKey, Verdict},
-    format::OLDEST_SERVED,
+    command::{Command, Effect, Verdict},
+    customers::protection::ProtectionView,
     market::Market,
     matches::MatchView,
-    oversight::protection::ProtectionView,
+    ordering::instruction::OrderKey,
+    past::format::OLDEST_SERVED,
     types::{AccountId, EventId, MarketId, Refusal},
 };
 

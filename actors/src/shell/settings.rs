@@ -14,7 +14,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use stakehold_raft::NodeId;
 
-use crate::domain::money::{decimals::Decimals, payments::Currency};
+use crate::domain::types::decimals::{Currency, Decimals};
 
 pub const CURRENCY: &str = "currency";
 pub const DECIMALS: &str = "currency_decimals";

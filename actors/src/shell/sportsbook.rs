@@ -1,7 +1,7 @@
 //! The gateway's part of the sportsbook. It fixes a ticket's prices, which no client may do itself, and hands the ticket
 //! to the account's cell.
 //!
-//! For a bet delay it does both again afterwards. A cell that [serves the delay](crate::domain::format::BOOK_SAFEGUARDS)
+//! For a bet delay it does both again afterwards. A cell that [serves the delay](crate::domain::past::format::BOOK_SAFEGUARDS)
 //! itself ignores those prices, and the second step only fetches its verdict.
 
 use std::time::Duration;
@@ -26,9 +26,8 @@ use crate::{
     domain::{
         containers::paging::Paged,
         ordering::batch::BatchRefusal,
-        oversight::admin::HOME,
         sportsbook::{LegRequest, OddsView, PricedLeg, PricedTicket, TicketRequest, TicketStatus},
-        types::{MarketId, Refusal},
+        types::{HOME, MarketId, Refusal},
     },
 };
 

@@ -22,7 +22,7 @@ use super::{
     router::{RETRY_PAUSE, Router},
     settings::{Ballot, CURRENCY, DECIMALS, InForce},
 };
-use crate::{api::ApiError, domain::format::CLUSTER_SETTINGS};
+use crate::{api::ApiError, domain::past::format::CLUSTER_SETTINGS};
 
 const START_PAUSE: Duration = Duration::from_millis(50);
 const TALLY_PAUSE: Duration = Duration::from_millis(200);

@@ -1,17 +1,19 @@
 //! Rules of administration that need days to pass, or a restore. The simulator's model covers payments.
 
 use stakehold_actors::domain::{
+    acts::ActOutcome,
     cell::Cell,
-    command::{Command, Verdict},
-    format,
-    oversight::{
-        admin::{
-            ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, HOLD_MS, HOME, Policy, Role, Roles,
-            StaffId, Standing, UNOPPOSED_MS,
-        },
-        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    command::{AdminCommand, Attributed, Command, Decision, Verdict},
+    customers::{
+        credentials::{Digest, PasswordHash, Secret, UserName},
+        factors::FactorKind,
+        login::{Asker, Holder, LoginAction, LoginCommand},
+        restrictions::{HOLD_MS, Standing},
     },
-    types::{AccountId, Minor, Reference, Refusal},
+    oversight::UNOPPOSED_MS,
+    past::format,
+    staff::Policy,
+    types::{AccountId, Actor, ApprovalId, HOME, Minor, Reference, Refusal, Role, Roles, StaffId},
 };
 use stakehold_raft::{Cells, Machine as _, Out};
 

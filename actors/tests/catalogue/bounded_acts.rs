@@ -1,19 +1,21 @@
 //! No member of staff, and no key, can move more than the threshold alone, or change what a bet means.
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format::{self, NEWEST},
+    acts::ActOutcome,
+    command::{AdminCommand, Command, Verdict},
+    customers::{credentials::Digest, keys::Grant},
     listing::{
         catalogue::{Catalogue, MarketFlags, MarketUpdate},
         events::Event,
     },
     matches::MatchAction,
     ordering::delay::DelayRules,
-    oversight::{
-        admin::{ActOutcome, Actor, AdminCommand, AdminOutcome, AdminQuery, Role, Roles, StaffId},
-        login::{Digest, Grant},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format::{self, NEWEST},
+    types::{
+        Actor, MarketDefinition, MarketId, MarketResult, OrderRequest, Persistence, Refusal, Role, Roles, RunnerId,
+        Side, StaffId,
     },
-    types::{MarketDefinition, MarketId, MarketResult, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 
 use super::{

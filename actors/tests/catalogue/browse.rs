@@ -2,12 +2,12 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    format,
     listing::{
         browse::Browse,
         catalogue::Catalogue,
         events::{Category, Event},
     },
+    past::format,
     types::{EventId, MarketDefinition, MarketStatus},
 };
 

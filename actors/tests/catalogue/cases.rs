@@ -1,15 +1,17 @@
 //! A finding gets its hold, whatever cases others have filed.
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
-    money::payments::{Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider},
-    oversight::{
-        admin::{ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, StaffId},
+    acts::ActQuery,
+    command::{AdminCommand, Command, Verdict},
+    customers::{
         cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, Review, Rule, Subject},
-        login::{Digest, Holder, UserName},
+        credentials::{Digest, UserName},
+        login::Holder,
     },
-    types::{AccountId, Minor, Refusal},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format,
+    payments::{Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId},
+    types::{AccountId, Actor, Minor, Provider, Refusal, StaffId, decimals::Currency},
 };
 
 use crate::catalogue::rig::{BACKER, LAYER, Rig};

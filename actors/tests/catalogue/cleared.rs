@@ -1,9 +1,9 @@
 //! Results of bets and markets.
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction},
-    format::CATALOGUE,
-    ordering::order_details::BetOutcome,
+    command::Command,
+    ordering::{instruction::Instruction, order_details::BetOutcome},
+    past::format::CATALOGUE,
     reads::cleared::{ClearedAmounts, ClearedKey},
     types::{MarketResult, Minor, Side},
 };

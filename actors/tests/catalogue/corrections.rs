@@ -1,10 +1,12 @@
 //! Corrections of matched bets and non-runners, in each state of a market, and the holds on their gains.
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction, Verdict},
-    format::NEWEST,
+    command::{Command, Verdict},
+    corrections::{Correction, Fix},
     listing::catalogue::{Catalogue, MarketFlags},
-    oversight::corrections::{Bets, Correction, Fix},
+    ordering::instruction::Instruction,
+    past::format::NEWEST,
+    reads::corrections::Bets,
     records::Record,
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side,

@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction},
-    format::{DATES_INTERRUPTIONS, FILED_WHEN_SETTLED, FIRST},
-    listing::filters::TimeRange,
-    reads::market_data::{HistoryQuery, TradesQuery},
-    retries::references::{Key, REFUSALS_KEPT},
+    command::Command,
+    ordering::instruction::Instruction,
+    past::format::{DATES_INTERRUPTIONS, FILED_WHEN_SETTLED, FIRST},
+    reads::market_data::{HistoryQuery, TimeRange, TradesQuery},
+    retries::{references::Key, refusals::REFUSALS_KEPT},
     types::{MarketId, MarketResult, Minor, OrderId, OrderRequest, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{Machine, history::Gather};

@@ -2,14 +2,13 @@
 
 use stakehold_actors::{
     domain::{
-        command::{Command, Verdict},
+        command::{Attributed, Command, Verdict},
         matches::{MatchAction, MatchView},
-        oversight::admin::{Actor, Attributed},
         sportsbook::{
             BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedLeg, PricedTicket,
-            TicketId, TicketRequest,
+            TicketRequest,
         },
-        types::{AccountId, EventId, MarketId, Minor, RunnerId},
+        types::{AccountId, Actor, EventId, MarketId, Minor, RunnerId, TicketId},
     },
     shell::prices,
 };

@@ -1,25 +1,29 @@
 //! What the four-eyes thresholds measure, and what else waits when a member of staff does it.
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction, Verdict},
-    format,
-    listing::catalogue::{Catalogue, MarketFlags, MarketUpdate},
-    matches::MatchAction,
-    money::payments::{Currency, Flow, NewPayment, PaymentCommand, PaymentId, Provider},
-    ordering::{
-        batch::{Batch, BatchOrder},
-        starting_price::SpTerms,
-    },
-    oversight::{
-        admin::{ActOutcome, Actor, AdminCommand, ApprovalId, Attributed, Decision, Policy, Role, Roles, StaffId},
+    acts::ActOutcome,
+    command::{AdminCommand, Attributed, Command, Decision, Verdict},
+    customers::{
         cases::DAY_MS,
-        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+        credentials::{Digest, PasswordHash, Secret, UserName},
+        factors::FactorKind,
+        login::{Asker, Holder, LoginAction, LoginCommand},
         protection::{HOUR_MS, ProtectionChange},
     },
+    listing::catalogue::{Catalogue, MarketFlags, MarketUpdate},
+    matches::MatchAction,
+    ordering::{
+        batch::{Batch, BatchOrder},
+        instruction::Instruction,
+        starting_price::SpTerms,
+    },
+    past::format,
+    payments::{Flow, NewPayment, PaymentCommand, PaymentId},
     sportsbook::{BookCommand, FeedOdds, HouseTerms, OddsSource, Offer},
+    staff::Policy,
     types::{
-        AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderRequest, Refusal,
-        RunnerId, Side,
+        AccountId, Actor, ApprovalId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor,
+        OrderRequest, Provider, Refusal, Role, Roles, RunnerId, Side, StaffId, decimals::Currency,
     },
 };
 

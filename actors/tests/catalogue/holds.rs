@@ -2,9 +2,10 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format::NEWEST,
+    corrections::Fix,
     listing::catalogue::MarketFlags,
-    oversight::corrections::{Bets, Fix},
+    past::format::NEWEST,
+    reads::corrections::Bets,
     types::{AccountId, MarketId, Minor, OrderId, Side},
 };
 

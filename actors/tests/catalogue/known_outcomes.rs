@@ -1,11 +1,10 @@
 //! No offer stands after the start, or on what a related market has revealed.
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
+    command::{AdminCommand, Command, Verdict},
     listing::catalogue::{Catalogue, MarketUpdate},
-    oversight::admin::{Actor, AdminCommand},
-    types::{EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Refusal, RunnerId, WinFraction},
+    past::format,
+    types::{Actor, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Refusal, RunnerId, WinFraction},
 };
 
 use crate::catalogue::rig::{Rig, definition, shares};

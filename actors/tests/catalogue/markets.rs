@@ -1,13 +1,15 @@
 //! Events, catalogue entries and versions.
 
 use stakehold_actors::domain::{
-    command::{Command, Effect, Instruction, Verdict},
-    format::CATALOGUE,
+    command::{Command, Effect, Verdict},
     listing::{
         catalogue::{Catalogue, MarketFlags, MarketUpdate, RunnerCatalogue},
         events::{Category, Event},
-        filters::{EventFilter, MarketFilter, TimeRange},
+        filters::{EventFilter, MarketFilter},
     },
+    ordering::instruction::Instruction,
+    past::format::CATALOGUE,
+    reads::market_data::TimeRange,
     records::Record,
     types::{
         EventId, MarketDefinition, MarketResult, MarketStatus, Minor, OrderRequest, Persistence, Refusal, RunnerId,

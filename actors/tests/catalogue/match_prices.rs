@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format::NEWEST,
+    past::format::NEWEST,
     sportsbook::BookCommand,
 };
 

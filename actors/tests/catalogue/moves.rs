@@ -2,9 +2,9 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format::NEWEST,
     matches::{MatchAction, RuleKind, Wait},
-    oversight::admin::{AdminOutcome, AdminQuery},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format::NEWEST,
     types::{MarketId, MarketStatus, Minor, OrderRequest, Persistence, Refusal, Side},
 };
 

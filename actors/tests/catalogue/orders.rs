@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction, Replacement, WhichOrder},
-    format::CATALOGUE,
-    ordering::order_details::{LapseReason, ORDER_FILLS_MAX},
+    command::Command,
+    ordering::{
+        instruction::{Instruction, Replacement, WhichOrder},
+        order_details::{LapseReason, ORDER_FILLS_MAX},
+    },
+    past::format::CATALOGUE,
     records::Record,
     types::{MarketResult, Minor, Persistence, Refusal, RunnerId, Side},
 };

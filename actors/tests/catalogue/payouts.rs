@@ -1,9 +1,10 @@
 //! The payouts that a correction could take back.
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction},
-    format,
-    oversight::admin::{AdminOutcome, AdminQuery},
+    command::Command,
+    ordering::instruction::Instruction,
+    oversight::{AdminOutcome, AdminQuery},
+    past::format,
     types::{AccountId, OrderRequest, Side},
 };
 

@@ -1,14 +1,15 @@
 //! Limits, bars and holds at their boundaries. The simulator's model covers them across cells.
 
 use stakehold_actors::domain::{
-    command::{Command, Effect, Fund, Instruction, Verdict},
-    format,
-    oversight::{
-        admin::{Actor, AdminCommand, Attributed, Policy, StaffId},
+    command::{AdminCommand, Attributed, Command, Effect, Verdict},
+    customers::{
         cases::{CASES_KEPT, Case, CaseId, DAY_MS, Finding, HOLD_MS, HOLDS_PER_HOUR_MAX, Review, Rule, Subject},
         protection::{CONFIRMATION_MS, COOLING_OFF_MS, HOUR_MS, LimitKey, LimitKind, Period, ProtectionChange},
     },
-    types::{AccountId, MarketId, Minor, Refusal, Side},
+    ordering::instruction::{Fund, Instruction},
+    past::format,
+    staff::Policy,
+    types::{AccountId, Actor, MarketId, Minor, Refusal, Side, StaffId},
 };
 use stakehold_raft::Out;
 

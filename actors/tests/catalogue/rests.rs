@@ -1,12 +1,13 @@
 //! Results rest before they pay, and a score keeps deciding its markets.
 
 use stakehold_actors::domain::{
+    acts::ActOutcome,
     cell::Cell,
-    command::{Command, Verdict},
-    format::{self, NEWEST},
+    command::{AdminCommand, Attributed, Command, Verdict},
     matches::MatchAction,
-    oversight::admin::{ActOutcome, Actor, AdminCommand, AdminOutcome, AdminQuery, Attributed},
-    types::{MarketId, MarketStatus, Refusal, RunnerId, Side},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format::{self, NEWEST},
+    types::{Actor, MarketId, MarketStatus, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{Machine, Out};
 

@@ -4,15 +4,18 @@
 use stakehold_actors::{
     api::OrdersPage,
     domain::{
-        archive::{filed_details::Selection, statement::Filing},
         cell::Cell,
-        command::{Command, Effect, Fund, Instruction, Verdict},
+        command::{Command, Effect, Verdict},
+        containers::filing::Filing,
         listing::{
             catalogue::{Catalogue, MarketState},
             options::{MarketOptions, NonRunners},
         },
-        ordering::order_details::{OrderDetail, OrderRefs},
-        reads::cleared::ClearedMarket,
+        ordering::{
+            instruction::{Fund, Instruction},
+            order_details::{OrderDetail, OrderRefs},
+        },
+        reads::{bet_result::Selection, cleared::ClearedMarket},
         records::Record,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, Persistence,

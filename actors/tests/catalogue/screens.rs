@@ -2,9 +2,9 @@
 
 use stakehold_actors::domain::{
     command::Effect,
-    format::CATALOGUE,
-    listing::{catalogue::Catalogue, filters::TimeRange},
-    reads::market_data::{CANDLES_MAX, HistoryQuery, TradesQuery},
+    listing::catalogue::Catalogue,
+    past::format::CATALOGUE,
+    reads::market_data::{CANDLES_MAX, HistoryQuery, TimeRange, TradesQuery},
     types::{EventId, MarketDefinition, Minor, Side},
 };
 

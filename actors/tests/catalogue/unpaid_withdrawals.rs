@@ -1,6 +1,6 @@
 //! A cell remembers withdrawals that were paid outside the exchange.
 
-use stakehold_actors::domain::{command::Command, format, types::Minor};
+use stakehold_actors::domain::{command::Command, past::format, types::Minor};
 use stakehold_raft::Out;
 
 use crate::catalogue::rig::{BACKER, Rig};

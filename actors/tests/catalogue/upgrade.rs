@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{Command, Effect, Verdict},
-    format::CATALOGUE,
     listing::{catalogue::Catalogue, events::Event},
+    past::format::CATALOGUE,
     reads::market_data::TradesQuery,
     records::Record,
     types::{EventId, Minor, Refusal},

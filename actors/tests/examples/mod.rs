@@ -9,8 +9,9 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::views::Needed,
-        command::{Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
-        format,
+        command::{Command, Effect, Verdict},
+        ordering::instruction::{Fund, Instruction, OrderKey, Replacement},
+        past::format,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, OrderView, Persistence,
             Reference, Refusal, RunnerId, Side, WinFraction,

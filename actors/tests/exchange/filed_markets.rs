@@ -5,12 +5,11 @@ use std::time::Duration;
 use stakehold_actors::{
     api::{ApiError, Call, CancelOrder, Details, OrdersPage, Principal, Request, Response, WhichOrder},
     domain::{
-        listing::filters::TimeRange,
         ordering::{
             batch::{Amendment, Amendments, Batch, BatchOrder},
             order_details::OrderRefs,
         },
-        reads::market_data::{HistoryQuery, TradesQuery},
+        reads::market_data::{HistoryQuery, TimeRange, TradesQuery},
         types::{AccountId, MarketId, Minor, OrderId, Refusal, Side},
     },
 };

@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::{ApiError, Request},
     domain::{
         cell::Cell,
-        format::{FIRST, OLDEST_SERVED},
+        past::format::{FIRST, OLDEST_SERVED},
     },
 };
 use stakehold_raft::{CellId, Host, NodeId, host::RequestError, meta::WithMeta, seam::Fate};

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use stakehold_actors::{
     api::{ApiError, Call, Details, Principal, Request, Response},
-    domain::{archive::statement::Filing, cell::Cell, format},
+    domain::{cell::Cell, containers::filing::Filing, past::format},
     shell::{Exchange, Limits},
 };
 use stakehold_raft::{

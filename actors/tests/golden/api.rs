@@ -445,7 +445,7 @@ fn error_encoding_is_stable() {
             "disk full": ApiError::DiskFull { .. } => ApiError::DiskFull { retry_after_ms: 1_000 },
             "held": ApiError::Held => ApiError::Held,
             "approval required": ApiError::ApprovalRequired { .. } =>
-                ApiError::ApprovalRequired { approval: stakehold_actors::domain::oversight::admin::ApprovalId(1_061) },
+                ApiError::ApprovalRequired { approval: stakehold_actors::domain::types::ApprovalId(1_061) },
             "fresh login required": ApiError::FreshLoginRequired => ApiError::FreshLoginRequired,
         });
     });

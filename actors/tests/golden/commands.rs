@@ -7,16 +7,21 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::Cell,
-        command::{Command, Fund},
-        listing::options::{MarketOptions, NonRunners},
-        oversight::{
-            admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Role, Roles, StaffId},
-            ledger_log::SaltSecret,
-            login::{Asker, Digest, Grant, Holder, LoginAction, LoginCommand, PasswordHash, UserName},
+        command::{AdminCommand, Attributed, Command, Decision},
+        customers::{
+            credentials::{Digest, PasswordHash, UserName},
+            keys::Grant,
+            login::{Asker, Holder, LoginAction, LoginCommand},
             person::{Details, Gate, Gates, Identity, PersonAction, Registration},
         },
+        ledger::log::SaltSecret,
+        listing::options::{MarketOptions, NonRunners},
+        ordering::instruction::Fund,
         sportsbook::{BookCommand, PriceTest},
-        types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
+        types::{
+            Actor, ApprovalId, EventId, MarketDefinition, MarketResult, Minor, Persistence, Role, Roles,
+            RunnerDefinition, RunnerId, StaffId, WinFraction,
+        },
     },
 };
 use stakehold_raft::{
@@ -166,7 +171,7 @@ fn command_encoding_is_stable() {
             "set delay rules": Command::SetDelayRules { .. } => Command::SetDelayRules { market: MARKET, rules: DELAY_RULES },
             "match": Command::Match { .. } => Command::Match { call: crate::golden::matches::call(), is_firm: true },
             "correct": Command::Correct(_) => {
-                use stakehold_actors::domain::oversight::corrections::{Bets, Correction, Fix};
+                use stakehold_actors::domain::{corrections::{Correction, Fix}, reads::corrections::Bets};
                 let bets = Bets { orders: vec![ORDER], account: Some(ACCOUNT), span: Some((1, 2)) };
                 let fix = Fix::VoidBets { market: MARKET, bets };
                 Command::Correct(Box::new(Correction { fix, note: "late".into(), reference: reference("fix-1") }))

@@ -3,22 +3,24 @@
 use stakehold_actors::{
     api::{Principal, WhichOrder},
     domain::{
-        archive::statement::LineKind,
-        command::{CollectKind, CreditKind, IndexedReplacement, Instruction},
+        deadlines::Deadline,
+        ledger::{Account, Posting},
         listing::options::NonRunners,
-        money::{
-            ledger::{Account, Posting},
-            payments::Provider,
-        },
         ordering::{
-            deadlines::Deadline,
+            instruction::{IndexedReplacement, Instruction},
             order_details::{BetOutcome, LapseReason},
             starting_price::{OrderType, Reconciliation},
         },
-        oversight::admin::{ApprovalId, Role, Roles, StaffId},
-        records::FillKind,
+        reads::fills::FillKind,
         retries::references::{Key, Stored},
-        types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
+        types::{
+            ApprovalId, MarketResult, MarketStatus, Minor, OrderView, Persistence, Provider, Refusal, Role, Roles,
+            Side, StaffId,
+        },
+        wallet::{
+            statement::LineKind,
+            transfers::{CollectKind, CreditKind},
+        },
     },
 };
 use stakehold_raft::CellId;

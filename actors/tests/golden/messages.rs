@@ -2,10 +2,13 @@
 //! sender did.
 
 use stakehold_actors::domain::{
-    command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message, Oversight},
-    oversight::admin::{Policy, Safeguards, Standing},
+    command::{Message, Oversight},
+    customers::restrictions::Standing,
+    ordering::instruction::Funded,
     sportsbook::BookMessage,
+    staff::{Policy, Safeguards},
     types::{AccountId, Minor, Refusal},
+    wallet::transfers::{CollectKind, CollectLine, CreditKind, CreditLine},
 };
 
 use crate::golden::{
@@ -62,12 +65,12 @@ fn message_encoding_is_stable() {
             "barred": Message::Barred { .. } => Message::Barred { account: ACCOUNT, until: 1_700_000_000_000 },
             "sportsbook": Message::Sportsbook(_) => Message::Sportsbook(Box::new(BookMessage::Terms(TERMS))),
             "forget": Message::Forget { .. } => Message::Forget {
-                key: stakehold_actors::domain::oversight::login::UserName::new("ada").unwrap().key(),
+                key: stakehold_actors::domain::customers::credentials::UserName::new("ada").unwrap().key(),
                 account: ACCOUNT,
             },
             "unverified": Message::Unverified { .. } => Message::Unverified { account: ACCOUNT, is_stopped: true },
             "correction": Message::Correction(_) => Message::Correction(Box::new(
-                stakehold_actors::domain::oversight::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
+                stakehold_actors::domain::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
             )),
             "rules": Message::Oversight(_) => Oversight::Rules(Policy::default(), Safeguards::NEW).into(),
         });

@@ -20,8 +20,10 @@ mod spec;
 mod sportsbook;
 
 use stakehold_actors::domain::{
-    command::{Admission, Instruction, Replacement},
-    ordering::delay::DelayRules,
+    ordering::{
+        delay::DelayRules,
+        instruction::{Admission, Instruction, Replacement},
+    },
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side},
 };
 

@@ -6,14 +6,12 @@ use stakehold_actors::{
         cell::Cell,
         command::{Command, Verdict},
         containers::paging::Paged,
-        format,
-        money::payments::{
-            Currency, Dispute, Facts, Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
-            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Provider, StaffStep,
+        past::format,
+        payments::{
+            Dispute, Facts, Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
+            PaymentKind, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep,
         },
-        oversight::admin::Actor,
-        records::PaymentKind,
-        types::Minor,
+        types::{Actor, Minor, Provider, decimals::Currency},
     },
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};

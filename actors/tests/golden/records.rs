@@ -1,15 +1,18 @@
 //! What a cell stores for good: its journal's records and archived order details.
 
 use stakehold_actors::domain::{
-    archive::{filed_details::UnsettledBet, filed_orders::Sheet},
-    money::ledger::{Account, Checkpoint, Posting},
+    acts::{Act, ActKey, ActOutcome, Deed},
+    archive::filed_orders::Sheet,
+    customers::{login::LoginKind, protection::ProtectionEvent},
+    ledger::{Account, Checkpoint, Posting},
     ordering::order_details::LapseReason,
-    oversight::{
-        admin::{Act, ActKey, ActOutcome, Actor, ApprovalId, Deed, StaffId},
-        protection::ProtectionEvent,
+    payments::PaymentKind,
+    reads::{
+        bet_result::UnsettledBet,
+        fills::{Fill, FillKind},
     },
-    records::{Fill, FillKind, LoginKind, PaymentKind, Record},
-    types::{Minor, Side},
+    records::Record,
+    types::{Actor, ApprovalId, Minor, Side, StaffId},
 };
 
 use crate::golden::{

@@ -1,12 +1,18 @@
 //! Samples of the catalogue, order details and reports.
 
 use stakehold_actors::domain::{
+    customers::{
+        cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
+        protection::{
+            Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionView,
+        },
+    },
     listing::{
         catalogue::{
             BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
         },
         events::{Category, Event},
-        filters::{EventFilter, MarketFilter, TimeRange},
+        filters::{EventFilter, MarketFilter},
         options::NonRunners,
     },
     ordering::{
@@ -15,21 +21,14 @@ use stakehold_actors::domain::{
         order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
         starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
     },
-    oversight::{
-        admin::Actor,
-        cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
-        protection::{
-            Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionView,
-        },
-    },
     reads::{
         cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
         market_data::{
-            Candle, HistoryQuery, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
-            TradesQuery,
+            Candle, HistoryQuery, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TimeRange, TradeKey,
+            TradesPage, TradesQuery,
         },
     },
-    types::{EventId, MarketStatus, Minor, Persistence, Side},
+    types::{Actor, EventId, MarketStatus, Minor, Persistence, Side},
 };
 
 use crate::golden::{ACCOUNT, MARKET, ORDER, RUNNER, api::market, enums::view, reference};

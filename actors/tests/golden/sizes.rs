@@ -3,8 +3,9 @@
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Command, Fund, Instruction, Message, Verdict},
-    format,
+    command::{Command, Message, Verdict},
+    ordering::instruction::{Fund, Instruction},
+    past::format,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, RunnerId, Side,
         WinFraction,

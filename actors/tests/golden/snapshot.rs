@@ -7,12 +7,12 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::Cell,
-        command::{Command, Effect, Fund, Instruction, Verdict},
-        format,
-        oversight::admin::{Actor, AdminCommand, Attributed},
+        command::{AdminCommand, Attributed, Command, Effect, Verdict},
+        ordering::instruction::{Fund, Instruction},
+        past::format,
         types::{
-            AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Refusal,
-            RunnerId, Side, WinFraction,
+            AccountId, Actor, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence,
+            Refusal, RunnerId, Side, WinFraction,
         },
     },
 };

@@ -5,13 +5,13 @@ use stakehold_actors::{
     domain::{
         containers::paging::Paged,
         ordering::batch::BatchRefusal,
+        reads::outcome::{Outcome, Race},
         sportsbook::{
             BookCommand, BookMessage, Derivation, EachWay, Exposure, FeedOdds, HouseTerms, HouseTotals, Leg,
-            LegQuestion, LegRequest, LegResult, LegRisk, LegTerms, OddsSource, OddsView, Offer, OfferView, Outcome,
-            PricePolicy, PricedLeg, PricedTicket, Race, Reservation, RunnerRisk, Ticket, TicketId, TicketRequest,
-            TicketStatus, Withheld,
+            LegQuestion, LegRequest, LegResult, LegRisk, LegTerms, OddsSource, OddsView, Offer, OfferView, PricePolicy,
+            PricedLeg, PricedTicket, Reservation, RunnerRisk, Ticket, TicketRequest, TicketStatus, Withheld,
         },
-        types::{EventId, MarketResult, MarketStatus, Minor, Refusal, WinFraction},
+        types::{EventId, MarketResult, MarketStatus, Minor, Refusal, TicketId, WinFraction},
     },
 };
 

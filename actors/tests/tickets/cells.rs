@@ -5,13 +5,15 @@ use std::collections::VecDeque;
 use stakehold_actors::domain::{
     cell::Cell,
     command::{Command, Message, Verdict},
-    format,
     ordering::batch::BatchRefusal,
+    past::format,
     sportsbook::{
         BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedLeg, PricedTicket, Ticket,
-        TicketId, TicketRequest,
+        TicketRequest,
     },
-    types::{AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
+    types::{
+        AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, TicketId, WinFraction,
+    },
 };
 use stakehold_raft::{CellId, Machine, Out, ids::kind};
 

@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    oversight::corrections::{Correction, Fix},
+    corrections::{Correction, Fix},
     sportsbook::{HouseTotals, TicketStatus},
     types::{Minor, RunnerId},
 };

@@ -7,10 +7,10 @@ mod safeguards;
 
 use stakehold_actors::domain::{
     command::Command,
-    format,
     ordering::batch::BatchRefusal,
-    sportsbook::{BookCommand, HouseTotals, PricedTicket, TicketId, TicketStatus},
-    types::{Minor, Refusal, RunnerId},
+    past::format,
+    sportsbook::{BookCommand, HouseTotals, PricedTicket, TicketStatus},
+    types::{Minor, Refusal, RunnerId, TicketId},
 };
 use stakehold_raft::Machine;
 

@@ -4,10 +4,10 @@ use stakehold_actors::domain::{
     command::{Command, Verdict},
     listing::options::{MarketOptions, NonRunners},
     sportsbook::{
-        BookCommand, FeedOdds, LegRequest, OddsSource, OddsView, Offer, PricePolicy, PricedLeg, PricedTicket, TicketId,
+        BookCommand, FeedOdds, LegRequest, OddsSource, OddsView, Offer, PricePolicy, PricedLeg, PricedTicket,
         TicketRequest, Withheld,
     },
-    types::{AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Refusal, RunnerId},
+    types::{AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Refusal, RunnerId, TicketId},
 };
 use stakehold_raft::{CellId, Machine, ids::kind};
 

@@ -2,7 +2,7 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    oversight::protection::ProtectionChange,
+    customers::protection::ProtectionChange,
     sportsbook::{
         BookCommand, Derivation, EachWay, HouseTerms, OddsSource, Offer, PricePolicy, TicketRequest, TicketStatus,
         Withheld,

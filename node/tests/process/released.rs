@@ -4,7 +4,7 @@ use std::{fs, path::Path, process::Command};
 
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
-use stakehold_actors::domain::format;
+use stakehold_actors::domain::past::format;
 use tempfile::TempDir;
 
 use crate::{

@@ -12,7 +12,7 @@ use stakehold::client::{Client, ClientError, Target};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
-        format,
+        past::format,
         types::{AccountId, Refusal},
     },
 };

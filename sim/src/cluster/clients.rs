@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
-        format,
         matches::MatchAction,
+        past::format,
         types::{AccountId, EventId, MarketId, OrderId, Reference},
     },
 };

@@ -4,8 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{Command, CreditKind, Effect, Message, OrderKey, Verdict},
+    command::{Command, Effect, Message, Verdict},
+    ordering::instruction::OrderKey,
     types::MarketId,
+    wallet::transfers::CreditKind,
 };
 use stakehold_raft::{
     CellId,

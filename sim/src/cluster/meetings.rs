@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
     command::Command,
+    corrections::Fix,
+    customers::login::Holder,
     matches::MatchAction,
-    oversight::{corrections::Fix, login::Holder},
-    records::FillKind,
+    reads::fills::FillKind,
     types::{AccountId, MarketId},
 };
 

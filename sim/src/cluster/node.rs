@@ -18,8 +18,8 @@ use futures::FutureExt;
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
-        archive::statement::Filing,
         cell::Cell,
+        containers::filing::Filing,
         types::{AccountId, MarketId},
     },
     shell::{

@@ -15,12 +15,11 @@ use stakehold_actors::{
     api::{Call, Principal, Request, Response, payments::PaymentRequest},
     domain::{
         cell::Cell,
-        money::{
-            ledger::Account,
-            payments::{Currency, Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Provider, Terms},
-        },
-        oversight::admin::{Actor, AdminCommand, AdminRequest},
-        types::{AccountId, Minor, Reference},
+        command::AdminCommand,
+        ledger::Account,
+        oversight::AdminRequest,
+        payments::{Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Terms},
+        types::{AccountId, Actor, Minor, Provider, Reference, decimals::Currency},
     },
     shell::{
         Exchange,

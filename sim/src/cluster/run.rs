@@ -234,7 +234,7 @@ impl Run {
         let config = HostConfig {
             extra: vec![CellId::META],
             groups: setup.groups,
-            oldest_format: stakehold_actors::domain::format::OLDEST_SERVED,
+            oldest_format: stakehold_actors::domain::past::format::OLDEST_SERVED,
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
             // Oracles take the placement from here, and that depends on how many replicas there are.

@@ -6,16 +6,17 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
-    oversight::{
-        admin::{
-            ActOutcome, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, ApprovalId, Attributed, Decision,
-            HOME, Policy, Role, Roles, StaffId,
-        },
-        login::{Asker, Digest, FactorKind, Holder, LoginAction, LoginCommand, PasswordHash, Secret, UserName},
+    acts::{ActOutcome, ActQuery},
+    command::{AdminCommand, Attributed, Command, Decision, Verdict},
+    customers::{
+        credentials::{Digest, PasswordHash, Secret, UserName},
+        factors::FactorKind,
+        login::{Asker, Holder, LoginAction, LoginCommand},
     },
-    types::{AccountId, Minor, Reference, Refusal},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format,
+    staff::Policy,
+    types::{AccountId, Actor, ApprovalId, HOME, Minor, Reference, Refusal, Role, Roles, StaffId},
 };
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp, replica::Item};
 

@@ -2,14 +2,14 @@
 //! trims. Only some episodes have them, because refusals and moved starts leave fewer bets for the other rules.
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction},
-    format,
+    command::Command,
+    ledger::log::SaltSecret,
     listing::{
         catalogue::{Catalogue, MarketFlags, MarketUpdate},
         events::Event,
     },
-    ordering::{batch::Batch, order_details::OrderRefs},
-    oversight::ledger_log::SaltSecret,
+    ordering::{batch::Batch, instruction::Instruction, order_details::OrderRefs},
+    past::format,
     types::Reference,
 };
 use stakehold_raft::CellId;

@@ -6,7 +6,8 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::views::Needed,
-        command::{Action, Admission, Command, Fund, Instruction, OrderKey, Replacement, Verdict},
+        command::{Command, Verdict},
+        ordering::instruction::{Action, Admission, Fund, Instruction, OrderKey, Replacement},
         types::{
             AccountId, MarketId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side,
         },

@@ -2,8 +2,9 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format,
-    oversight::corrections::{Bets, Correction, Fix},
+    corrections::{Correction, Fix},
+    past::format,
+    reads::corrections::Bets,
     types::{AccountId, Minor},
 };
 

@@ -1,7 +1,7 @@
 //! The workload of firm delays: markets that have one turn in-play, and their delay and rules change.
 //! Long jobs take early steps, which need the same format.
 
-use stakehold_actors::domain::{command::Command, format, ordering::delay::DelayRules};
+use stakehold_actors::domain::{command::Command, ordering::delay::DelayRules, past::format};
 use stakehold_raft::CellId;
 
 use super::{Episode, Failure, Run, START, Watch};

@@ -4,11 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
+    command::{AdminCommand, Command, Verdict},
     matches::{MatchAction, MatchCall},
-    oversight::admin::{Actor, AdminCommand, HOME, StaffId},
-    types::{EventId, MarketDefinition, MarketStatus, Reference},
+    past::format,
+    types::{Actor, EventId, HOME, MarketDefinition, MarketStatus, Reference, StaffId},
 };
 use stakehold_raft::{Cells, machine::Stamp};
 

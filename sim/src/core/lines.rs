@@ -1,9 +1,9 @@
 //! Episodes whose markets are handicaps and goal lines, with batches, cash-outs, tickets or firm delays.
 
 use stakehold_actors::domain::{
-    format,
-    trading::lines::{Handicap, LineKind, Score},
-    types::{MarketDefinition, MarketResult, RunnerDefinition},
+    past::format,
+    trading::lines::{Handicap, LineKind},
+    types::{MarketDefinition, MarketResult, RunnerDefinition, Score},
 };
 
 use super::{Episode, Failure, PLAIN_EPISODES, Run, START, Watch};

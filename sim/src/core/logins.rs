@@ -4,10 +4,11 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format,
-    oversight::login::{
-        Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, Network, PasswordHash, UserName,
+    customers::{
+        credentials::{Digest, Network, PasswordHash, UserName},
+        login::{Asker, Holder, LoginAction, LoginCommand, LoginOutcome},
     },
+    past::format,
     types::AccountId,
 };
 use stakehold_raft::{CellId, Cells, machine::Stamp};

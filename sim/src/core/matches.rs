@@ -4,8 +4,8 @@ use stakehold_actors::domain::{
     command::Command,
     listing::events::Event,
     matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, RuledMarket, Scoreboard},
-    trading::lines::{Handicap, Score},
-    types::{EventId, MarketStatus, Minor, Reference},
+    trading::lines::Handicap,
+    types::{EventId, MarketStatus, Minor, Reference, Score},
 };
 use stakehold_raft::ids::kind;
 

@@ -3,12 +3,12 @@
 use stakehold_actors::{
     api::MarketView,
     domain::{
-        command::{Command, Verdict},
-        format,
+        command::{AdminCommand, Command, Verdict},
         listing::options::{MarketOptions, NonRunners},
-        oversight::admin::{Actor, AdminCommand},
+        past::format,
         types::{
-            MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId, WinFraction,
+            Actor, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId,
+            WinFraction,
         },
     },
 };

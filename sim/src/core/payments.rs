@@ -7,16 +7,13 @@ use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    format::PAYMENT_SAFEGUARDS,
-    money::{
-        ledger::Account,
-        payments::{
-            Currency, Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView,
-            Provider, StaffStep, Step,
-        },
+    ledger::Account,
+    past::format::PAYMENT_SAFEGUARDS,
+    payments::{
+        Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView, StaffStep,
+        Step,
     },
-    oversight::admin::{Actor, StaffId},
-    types::{AccountId, Minor, Reference},
+    types::{AccountId, Actor, Minor, Provider, Reference, StaffId, decimals::Currency},
 };
 use stakehold_common::{
     fake_books::Books,

@@ -4,15 +4,16 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
-    oversight::{
-        admin::{Actor, AdminCommand, HOME, Standing},
-        login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, PasswordHash, UserName},
+    command::{AdminCommand, Command, Verdict},
+    customers::{
+        credentials::{Digest, PasswordHash, UserName},
+        login::{Asker, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery},
         person::{Details, Gate, Gates, Identity, PersonAction, Registration},
         protection::ProtectionChange,
+        restrictions::Standing,
     },
-    types::{AccountId, Minor, Reference},
+    past::format,
+    types::{AccountId, Actor, HOME, Minor, Reference},
 };
 use stakehold_raft::{Cells, machine::Stamp};
 

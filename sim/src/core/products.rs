@@ -4,16 +4,17 @@
 use stakehold_actors::{
     api::{MarketView, NewOrder},
     domain::{
-        command::{Command, IndexedReplacement, Instruction, Replacement, Verdict},
-        format,
+        command::{Command, Verdict},
         listing::{catalogue::MarketState, options::MarketOptions},
         market::Market,
         ordering::{
             batch::{Amendment, Amendments, Batch, BatchOrder},
             cash_out::CashOut,
+            instruction::{IndexedReplacement, Instruction, Replacement},
             order_details::OrderRefs,
             starting_price::{OrderType, Reconciliation},
         },
+        past::format,
         trading::ladder::Tick,
         types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Persistence, Side},
     },

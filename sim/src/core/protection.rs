@@ -12,18 +12,19 @@ use std::collections::VecDeque;
 
 use stakehold_actors::domain::{
     cell::views::Needed,
-    command::{Admission, Command, CreditKind, Effect, Fund, Instruction, Message, Verdict},
-    format,
-    money::payments::NewPayment,
-    oversight::{
-        admin::{Actor, AdminCommand, Attributed, StaffId},
+    command::{AdminCommand, Attributed, Command, Effect, Message, Verdict},
+    customers::{
         cases::{CaseId, Finding, Review, Rule, Subject},
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
     },
+    ordering::instruction::{Admission, Fund, Instruction},
+    past::format,
+    payments::NewPayment,
     types::{
-        AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Reference,
-        Refusal, RunnerId, Side, WinFraction,
+        AccountId, Actor, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence,
+        Reference, Refusal, RunnerId, Side, StaffId, WinFraction,
     },
+    wallet::transfers::CreditKind,
 };
 use stakehold_raft::{
     CellId, Cells, Machine as _,

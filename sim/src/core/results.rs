@@ -1,10 +1,9 @@
 //! Episodes in which results rest, and matches meet corrections and tickets.
 
 use stakehold_actors::domain::{
-    command::Command,
-    format,
-    oversight::admin::{Actor, AdminCommand},
-    types::Reference,
+    command::{AdminCommand, Command},
+    past::format,
+    types::{Actor, Reference},
 };
 use stakehold_raft::CellId;
 

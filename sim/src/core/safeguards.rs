@@ -2,15 +2,15 @@
 //! up to one threshold, and an exclusion reaches the person's other accounts.
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
-    format,
-    oversight::{
-        admin::{Actor, AdminCommand, Allowance, Claim, HOME, Policy, Safeguards, StaffId},
-        login::UserName,
+    command::{AdminCommand, Command, Verdict},
+    customers::{
+        credentials::UserName,
         person::{Details, Gates, PersonAction, Registration},
         protection::ProtectionChange,
     },
-    types::{AccountId, Minor, Reference},
+    past::format,
+    staff::{Allowance, Claim, Policy, Safeguards},
+    types::{AccountId, Actor, HOME, Minor, Reference, StaffId},
 };
 use stakehold_raft::{CellId, Cells, machine::Stamp, replica::Item};
 

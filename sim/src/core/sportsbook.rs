@@ -4,9 +4,9 @@
 use stakehold_actors::{
     domain::{
         command::{Command, Verdict},
-        format,
         listing::options::{MarketOptions, NonRunners},
         ordering::batch::BatchRefusal,
+        past::format,
         sportsbook::{
             BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer,
             PricePolicy, PricedTicket, TicketRequest,

@@ -3,9 +3,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use stakehold_actors::domain::{
-    archive::statement::Filing,
     cell::Cell,
     command::{Command, Verdict},
+    containers::filing::Filing,
     types::AccountId,
 };
 use stakehold_raft::{

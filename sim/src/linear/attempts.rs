@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::OrderKey,
+    ordering::instruction::OrderKey,
     types::{MarketId, Reference, Refusal},
 };
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::table::Table;
 use stakehold_actors::domain::{
-    format,
+    past::format,
     types::{AccountId, MarketDefinition, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
 };
 

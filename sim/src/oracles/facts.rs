@@ -4,14 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
-    format::{BOOK_SAFEGUARDS, STAFF_SAFEGUARDS},
-    money::ledger::Account,
-    ordering::{batch::Batch, cash_out::CashOutRecord},
-    oversight::admin::{ActOutcome, Approval, ApprovalId},
-    records::Fill,
-    sportsbook::{BookMessage, TicketId},
-    types::{AccountId, MarketId, OrderId},
+    acts::ActOutcome,
+    command::{Approval, Command, Effect, Message, Verdict},
+    ledger::Account,
+    ordering::{
+        batch::Batch,
+        cash_out::CashOutRecord,
+        instruction::{Admission, Instruction, OrderKey},
+    },
+    past::format::{BOOK_SAFEGUARDS, STAFF_SAFEGUARDS},
+    reads::fills::Fill,
+    sportsbook::BookMessage,
+    types::{AccountId, ApprovalId, MarketId, OrderId, TicketId},
 };
 use stakehold_raft::{
     CellId,

@@ -8,10 +8,11 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{AuditPart, Command, Effect, Message, Verdict},
-    money::payments::{Flow, PaymentQuery, PaymentStatus},
-    sportsbook::{TicketId, TicketStatus},
-    types::{AccountId, MarketId},
+    command::{Command, Effect, Message, Verdict},
+    ledger::audit::AuditPart,
+    payments::{Flow, PaymentQuery, PaymentStatus},
+    sportsbook::TicketStatus,
+    types::{AccountId, MarketId, TicketId},
 };
 use stakehold_raft::{
     CellId, Cells,

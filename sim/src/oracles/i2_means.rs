@@ -8,10 +8,11 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{Action, Admission, Command, Effect, OrderKey, Verdict},
-    format::WALLET_TELLS_ITS_MEANS,
+    command::{Command, Effect, Verdict},
     listing::options::NonRunners,
-    ordering::funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
+    markets::funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
+    ordering::instruction::{Action, Admission, OrderKey},
+    past::format::WALLET_TELLS_ITS_MEANS,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderRequest, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{

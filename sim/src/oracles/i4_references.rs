@@ -7,10 +7,13 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    command::{Command, Effect, Instruction, OrderKey, Verdict},
-    format::FUNDED_UNTIL_IT_FITS,
-    ordering::cash_out::HEDGES_MAX,
-    oversight::corrections::Fix,
+    command::{Command, Effect, Verdict},
+    corrections::Fix,
+    ordering::{
+        cash_out::HEDGES_MAX,
+        instruction::{Instruction, OrderKey},
+    },
+    past::format::FUNDED_UNTIL_IT_FITS,
     types::{AccountId, MarketId, OrderId, OrderView, Reference, Refusal},
 };
 use stakehold_raft::{

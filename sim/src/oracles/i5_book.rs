@@ -11,8 +11,8 @@ use stakehold_actors::{
     api::{MarketDelta, Trade},
     domain::{
         command::{Command, Effect, Verdict},
-        money::ledger::Account,
-        records::{Fill, FillKind},
+        ledger::Account,
+        reads::fills::{Fill, FillKind},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, RunnerId, Side},
     },
 };

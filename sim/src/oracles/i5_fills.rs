@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::Trade,
     domain::{
-        records::{Fill, FillKind},
+        reads::fills::{Fill, FillKind},
         types::{AccountId, OrderId, OrderView, Persistence, Side},
     },
 };

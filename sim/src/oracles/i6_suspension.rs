@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{Admission, Command, Effect, Message, Verdict},
-    format,
-    money::ledger::{Account, Posting},
-    ordering::{delay::LATENESS_MS_MAX, starting_price::Reconciliation},
+    command::{Command, Effect, Message, Verdict},
+    ledger::{Account, Posting},
+    ordering::{delay::LATENESS_MS_MAX, instruction::Admission, starting_price::Reconciliation},
+    past::format,
     types::{AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, RunnerId},
 };
 use stakehold_raft::{

@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::{AuditView, LedgerView},
     domain::{
         command::Effect,
-        money::ledger::{BLOCK, Checkpoint, Posting},
+        ledger::{BLOCK, Checkpoint, Posting},
     },
 };
 use stakehold_raft::{CellId, Cells};
@@ -116,7 +116,7 @@ impl Ledgers {
 #[cfg(test)]
 mod tests {
     use stakehold_actors::domain::{
-        money::ledger::{Account, Journal},
+        ledger::{Account, Journal},
         types::{AccountId, Minor},
     };
 

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     cell::Cell,
     command::Command,
+    ledger::Account,
     market::Market,
-    money::ledger::Account,
     records::Record,
-    sportsbook::{Ticket, TicketId, TicketStatus},
-    types::{AccountId, Minor, OrderId, OrderView, RunnerId, Side},
+    sportsbook::{Ticket, TicketStatus},
+    types::{AccountId, Minor, OrderId, OrderView, RunnerId, Side, TicketId},
 };
 use stakehold_raft::{Machine, journal::Position, machine::Stamp, replica::Item};
 

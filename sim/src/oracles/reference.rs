@@ -39,10 +39,12 @@ use stakehold_actors::{
     api::StatementLine,
     domain::{
         cell::views::Needed,
-        command::{Command, CreditKind, Effect, Funded, Instruction, Message, OrderKey, Verdict},
-        oversight::corrections::CorrectionMessage,
+        command::{Command, Effect, Message, Verdict},
+        corrections::CorrectionMessage,
+        ordering::instruction::{Funded, Instruction, OrderKey},
         sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId, Refusal},
+        wallet::transfers::CreditKind,
     },
 };
 use stakehold_raft::{

@@ -8,7 +8,8 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::Cell,
-        command::{Admission, Command, Effect, Fund, Instruction, Verdict},
+        command::{Command, Effect, Verdict},
+        ordering::instruction::{Admission, Fund, Instruction},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Reference,
             RunnerId, Side, WinFraction,

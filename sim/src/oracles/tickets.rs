@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    sportsbook::{TicketId, TicketStatus},
-    types::Minor,
+    sportsbook::TicketStatus,
+    types::{Minor, TicketId},
 };
 use stakehold_raft::CellId;
 

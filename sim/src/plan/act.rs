@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::Request,
     domain::{
-        oversight::{admin::Actor, person::Gate},
-        types::{AccountId, MarketId, Minor},
+        customers::person::Gate,
+        types::{AccountId, Actor, MarketId, Minor},
     },
 };
 

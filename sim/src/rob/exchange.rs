@@ -3,15 +3,16 @@
 use stakehold_actors::{
     domain::{
         cell::{Cell, views::Needed},
-        command::{Command, Fund, Instruction, Verdict},
-        format,
-        ordering::batch::{Batch, BatchOrder},
-        oversight::{
-            admin::{Actor, AdminOutcome, AdminQuery, ApprovalId, Attributed, Decision, Roles},
-            corrections::{Correction, Fix},
+        command::{Attributed, Command, Decision, Verdict},
+        corrections::{Correction, Fix},
+        ordering::{
+            batch::{Batch, BatchOrder},
+            instruction::{Fund, Instruction},
         },
+        oversight::{AdminOutcome, AdminQuery},
+        past::format,
         sportsbook::{BookCommand, FeedOdds, OddsView},
-        types::{AccountId, MarketId, Minor, Reference, RunnerId},
+        types::{AccountId, Actor, ApprovalId, MarketId, Minor, Reference, Roles, RunnerId},
     },
     shell::prices,
 };

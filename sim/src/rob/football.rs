@@ -8,19 +8,17 @@ mod scores;
 use std::{collections::BTreeMap, fmt, rc::Rc};
 
 use stakehold_actors::domain::{
-    command::{Command, Verdict},
+    command::{AdminCommand, Command, Verdict},
+    corrections::Fix,
     matches::{MatchAction, Scoreboard},
     ordering::{
         batch::{BatchOrder, NewOrder},
         order_details::OrderRefs,
     },
-    oversight::{
-        admin::{Actor, AdminCommand, Policy, Safeguards, StaffId},
-        corrections::Fix,
-    },
     sportsbook::{BookCommand, HouseTerms, PRICES},
-    trading::{ladder::Tick, lines::Score},
-    types::{AccountId, MarketId, MarketStatus, Minor, RunnerId, Side},
+    staff::{Policy, Safeguards},
+    trading::ladder::Tick,
+    types::{AccountId, Actor, MarketId, MarketStatus, Minor, RunnerId, Score, Side, StaffId},
 };
 
 use self::{

@@ -1,14 +1,12 @@
 //! What one dishonest trader, or one key, can try alone.
 
 use stakehold_actors::domain::{
-    command::Command,
+    command::{AdminCommand, Command},
     listing::catalogue::MarketUpdate,
     matches::{MatchAction, Scoreboard},
     ordering::delay::DelayRules,
-    oversight::admin::{Actor, AdminCommand},
     sportsbook::BookCommand,
-    trading::lines::Score,
-    types::{MarketId, MarketResult, Minor, RunnerId, WinFraction},
+    types::{Actor, MarketId, MarketResult, Minor, RunnerId, Score, WinFraction},
 };
 
 use super::{

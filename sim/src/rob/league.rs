@@ -3,14 +3,16 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
-    command::{Command, Instruction},
+    command::Command,
+    corrections::Fix,
     ordering::{
         batch::{BatchOrder, NewOrder},
         cash_out::{CashOut, WHOLE_BP},
+        instruction::Instruction,
         order_details::OrderRefs,
         starting_price::SpTerms,
     },
-    oversight::corrections::{Bets, Fix},
+    reads::corrections::Bets,
     sportsbook::{BookCommand, LegRequest, PricePolicy, PricedLeg, PricedTicket, TicketRequest},
     trading::ladder::Tick,
     types::{AccountId, MarketId, Minor, Persistence},

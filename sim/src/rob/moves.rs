@@ -3,9 +3,8 @@
 use std::fmt;
 
 use stakehold_actors::domain::{
-    oversight::admin::Actor,
     trading::ladder::{TICKS, Tick},
-    types::{AccountId, MarketId, Minor, RunnerId, Side},
+    types::{AccountId, Actor, MarketId, Minor, RunnerId, Side},
 };
 
 use super::{house::House, insider::Abuse, league::ACCOUNTS};

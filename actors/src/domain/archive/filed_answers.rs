@@ -1,4 +1,4 @@
-//! A sealed market's answers: a [tree](super::filed_tree) keyed by account and reference.
+//! A sealed market's answers: a [tree](crate::domain::containers::filed_tree) keyed by account and reference.
 //!
 //! A sealed market is closed and stores no more verdicts. The answer to any request for it therefore follows from the
 //! answers that it has, and needs no log entry.
@@ -8,20 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
-use super::filed_tree::{Child, Direction, Node, Walk};
 use crate::domain::{
-    command::{Instruction, Verdict},
+    containers::filed_tree::{Child, Direction, Node, Walk},
     ordering::{
-        batch::{Amendments, Batch, BatchOutcome, BatchRefusal},
+        batch::{Amended, Amendments, Batch, BatchOutcome, BatchRefusal},
         cash_out::CashedOut,
+        instruction::Instruction,
         order_details::OrderRefs,
         starting_price::SpTerms,
     },
     retries::{
-        content::content,
-        references::{Key, Known, Record, SortKey, Stored, compare_content},
+        references::{Key, Known, Record, Stored, compare_content},
+        sorter::SortKey,
     },
-    types::{Minor, OrderId, OrderRequest, OrderView, Refusal},
+    types::{Minor, OrderId, OrderRequest, OrderView, Refusal, content::content},
 };
 
 /// A stored verdict, and everything else that its response shows.
@@ -120,14 +120,11 @@ impl Answers {
         }
     }
 
-    pub(crate) fn amended(&self, key: Key, call: &Amendments) -> Verdict {
+    pub(crate) fn amended(&self, key: Key, call: &Amendments) -> Result<Amended, Refusal> {
         match self.known(key, content(call)) {
-            Known::Same(Stored::Amended { outcomes, released }) => Verdict::Amended { outcomes, released },
-            Known::Same(_) | Known::Reused => Verdict::Refused(Refusal::ReferenceReused),
-            Known::New => Verdict::Amended {
-                outcomes: vec![Err(Refusal::MarketClosed); call.changes.len()],
-                released: Minor::ZERO,
-            },
+            Known::Same(Stored::Amended { outcomes, released }) => Ok((outcomes, released)),
+            Known::Same(_) | Known::Reused => Err(Refusal::ReferenceReused),
+            Known::New => Ok((vec![Err(Refusal::MarketClosed); call.changes.len()], Minor::ZERO)),
         }
     }
 

@@ -1,5 +1,5 @@
 //! A settled market's [order details](OrderDetail): a second B+ tree of [`Sheet`]s, keyed by order id alone. The
-//! [first tree](super::filed_orders) serves as its index by account.
+//! [first tree](crate::domain::archive::filed_orders) serves as its index by account.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::domain::{
     containers::paging::Paged,
     market::Market,
     ordering::order_details::OrderDetail,
-    reads::{bet_result::settle, views::OrdersPage},
+    reads::bet_result::{Selection, settle},
     trading::book::OrderNo,
     types::{MarketResult, OrderId},
 };
@@ -31,7 +31,7 @@ pub(crate) enum DetailTree {
 
 impl DetailTree {
     pub fn begin(market: &Market) -> Self {
-        if market.is_extended() {
+        if market.has_details() {
             Self::Filing { left: market.order_count(), filer: Box::default() }
         } else {
             Self::None
@@ -49,42 +49,6 @@ impl DetailTree {
         *left = first;
         if first == 0 {
             *self = Self::Filed(std::mem::take(filer).finish(width, put));
-        }
-    }
-}
-
-/// An order's details without the market's result, which a correction can change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnsettledBet {
-    pub detail: OrderDetail,
-    /// Hundredths of a minor unit that rounding took off the liabilities of all its fills.
-    pub rounded_off: u32,
-}
-
-/// Which orders of a market to read.
-#[derive(Clone, Debug)]
-pub enum Selection {
-    /// `ids` must ascend. Unknown ones are skipped.
-    Ids { ids: Vec<OrderId>, with_fills: bool },
-    /// A page of all accounts' orders.
-    Page(OrdersPage),
-}
-
-impl Selection {
-    /// Whether it includes an id above `above` and up to `highest` in a closed market, where no order is open.
-    fn overlaps(&self, above: Option<OrderId>, highest: OrderId) -> bool {
-        match self {
-            Self::Ids { ids, .. } => {
-                ids.get(ids.partition_point(|id| Some(*id) <= above)).is_some_and(|id| *id <= highest)
-            }
-            Self::Page(page) => !page.open && page.after < Some(highest),
-        }
-    }
-
-    fn limit(&self) -> usize {
-        match self {
-            Self::Ids { ids, .. } => ids.len(),
-            Self::Page(page) => page.limit as usize,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A settled or final market's orders in the cell's history: a [B+ tree](super::filed_tree), keyed by account and order
+//! A settled or final market's orders in the cell's history: a [B+ tree](crate::domain::containers::filed_tree), keyed by account and order
 //! id, whose nodes are [`Sheet`]s.
 
 use std::{ops::RangeInclusive, sync::Arc};
@@ -6,10 +6,13 @@ use std::{ops::RangeInclusive, sync::Arc};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
-use super::{filed_details::UnsettledBet, filed_tree::Levels};
 use crate::domain::{
+    containers::filed_tree::Levels,
     market::Market,
-    reads::{bet_result::void, views::OrdersPage},
+    reads::{
+        bet_result::{UnsettledBet, void},
+        views::OrdersPage,
+    },
     types::{AccountId, OrderId, OrderView},
 };
 
@@ -22,7 +25,7 @@ pub enum Sheet {
     Orders(Vec<(AccountId, OrderView)>),
     /// An inner node: the highest key and the location of each child.
     Others(Vec<(Key, Place)>),
-    /// A leaf of the [second tree](super::filed_details), whose keys all have account 0.
+    /// A leaf of the [second tree](crate::domain::archive::filed_details), whose keys all have account 0.
     Details(Vec<UnsettledBet>),
 }
 

@@ -1,4 +1,4 @@
-//! An account's results in the markets of one cell: an append-only list, archived like a [statement](super::statement)
+//! An account's results in the markets of one cell: an append-only list, archived like a [statement](crate::domain::wallet::statement)
 //! but keyed by time. The market's cell keeps it, so settlement sends nothing extra to wallets.
 //!
 //! A correction appends another entry. Readers skip the one that it supersedes.
@@ -6,9 +6,11 @@
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, History, Place};
 
-use super::statement::{Filing, Tree};
 use crate::domain::{
-    containers::paging::{Paged, SCAN_MAX},
+    containers::{
+        filing::{Filing, Tree},
+        paging::{Paged, SCAN_MAX},
+    },
     reads::cleared::{ClearedAmounts, ClearedKey},
     types::{AccountId, MarketId},
 };

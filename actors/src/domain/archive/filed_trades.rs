@@ -1,4 +1,4 @@
-//! A settled market's public trades: one [tree](super::filed_tree) per runner, in execution order. A search collects
+//! A settled market's public trades: one [tree](crate::domain::containers::filed_tree) per runner, in execution order. A search collects
 //! the trades that a query can depend on, and the query then runs on those as on a market in memory.
 
 use std::ops::Range;
@@ -6,8 +6,8 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
-use super::filed_tree::{Child, Direction, Levels, Node, Walk, Writer};
 use crate::domain::{
+    containers::filed_tree::{Child, Direction, Levels, Node, Walk, Writer},
     market::Market,
     reads::{
         market_data::{HISTORY_FILLS_MAX, HistoryQuery, PublicTrade, TradesQuery},

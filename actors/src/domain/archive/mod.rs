@@ -9,6 +9,4 @@ pub mod filed_details;
 pub mod filed_orders;
 pub mod filed_results;
 pub mod filed_trades;
-pub mod filed_tree;
 pub mod order_locator;
-pub mod statement;

@@ -5,23 +5,18 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    archive::statement::LineKind,
     command::Verdict,
-    format,
-    money::{
-        ledger::Account,
-        payments::Flow,
-        wallet::{MAX_BALANCE, MAX_NAME},
-    },
-    oversight::{admin::Direction, notices::Notice},
-    reads::views::WalletReceipt,
-    records::{PaymentKind, Record},
+    customers::{notices::Notice, restrictions::Direction},
+    ledger::Account,
+    payments::{Flow, PaymentKind},
+    records::Record,
     retries::{
-        content::content,
-        references::{Key, Known, Refused, Stored},
+        references::{Key, Known, Stored},
+        refusals::Refused,
     },
     trading::settlement::BASIS_POINTS,
-    types::{AccountId, Minor, Reference, Refusal},
+    types::{AccountId, Minor, Reference, Refusal, content::content},
+    wallet::{MAX_BALANCE, MAX_NAME, statement::LineKind, views::WalletReceipt},
 };
 
 /// Input to the content hash. The variant distinguishes different commands that use the same reference.
@@ -39,7 +34,7 @@ impl Cell {
         if !self.holds_wallet(account) || !account.is_allowed() {
             return Err(Refusal::UnknownAccount);
         }
-        let characters = self.format >= format::NAMES_IN_CHARACTERS;
+        let characters = self.rules.names_in_characters;
         let length = if characters { name.chars().count() } else { name.len() };
         if length > MAX_NAME {
             return Err(Refusal::InvalidDefinition);
@@ -78,7 +73,7 @@ impl Cell {
             cell.head.books.measured.external -= i128::from(amount.0);
             ctx.post(Account::External, Account::Wallet(account), split.available);
             ctx.post(Account::External, Account::Owed(account), split.owed);
-            if cell.format >= format::PROTECTION {
+            if cell.rules.protection {
                 cell.protections.count_deposit(stamp, account, amount);
             }
             let (kind, reference) = (PaymentKind::Deposit, reference.clone());

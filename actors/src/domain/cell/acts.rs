@@ -6,28 +6,27 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext, scrutiny::Scrutiny};
 use crate::domain::{
-    command::{Command, Verdict},
-    format,
+    acts::{Act, ActKey, ActOutcome, Deed},
+    command::{AdminCommand, Attributed, Command, Verdict},
+    customers::restrictions::Direction,
     matches::{MatchAction, MatchCall, Scoreboard},
-    money::payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
-    oversight::admin::{
-        Act, ActKey, ActOutcome, Actor, AdminCommand, Allowance, Attributed, Deed, Direction, HOME, Role,
-    },
+    payments::{Flow, NewPayment, PaymentCommand, PaymentId, PaymentStatus},
     records::Record,
-    retries::{
+    retries::references::Known,
+    staff::Allowance,
+    types::{
+        AccountId, Actor, HOME, Minor, Reference, Refusal, Role,
         content::{ANY_CONTENT, content},
-        references::Known,
     },
-    types::{AccountId, Minor, Reference, Refusal},
 };
 
 impl Cell {
     pub(super) fn attributed(&mut self, ctx: &mut ApplyContext<'_>, given: Attributed) -> Result<Verdict, Refusal> {
-        let deed = Deed::in_format(&given.command, self.format);
-        let deed = deed.filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
+        let deed = Deed::by_rules(&given.command, self.rules);
+        let deed = deed.filter(|_| self.rules.admin).ok_or(Refusal::WrongState)?;
         if let Command::Admin(command) = &given.command {
             match **command {
-                _ if self.format < command.format() => return Err(Refusal::WrongState),
+                _ if !command.is_allowed(self.rules) => return Err(Refusal::WrongState),
                 AdminCommand::FeedHeartbeat { timeout_ms, .. } => {
                     return self.feed_heartbeat(ctx.stamp, given.actor, timeout_ms);
                 }
@@ -80,7 +79,7 @@ impl Cell {
         {
             deed.detail.extend(known.start.map(|start| format!(": start {start}")));
         }
-        let is_bounded = self.format >= format::BOUNDED_ACTS;
+        let is_bounded = self.rules.bounded_acts;
         let pending =
             self.admin.approvals.pending().find(|pending| self.is_retry(&pending.command, &given)).map(|it| it.id);
         let role = scrutiny.and_then(|scrutiny| self.approver_of(ctx.stamp, given.actor, scrutiny, allowance));
@@ -155,7 +154,7 @@ impl Cell {
             return false;
         }
         if let (Command::Match { call: first, .. }, Command::Match { call: second, .. }) = (pending, command) {
-            let is_bounded = self.format >= format::BOUNDED_ACTS;
+            let is_bounded = self.rules.bounded_acts;
             let finals = |report: &Scoreboard| Scoreboard { live: report.live.filter(|_| !is_bounded), ..*report };
             match (&first.action, &second.action) {
                 _ if is_bounded && !self.admin.binds(*actor) => return false,
@@ -217,7 +216,7 @@ impl Cell {
             }
             command => self.dispatch(command, ctx)?,
         };
-        self.has_unpaid_withdrawals |= is_unpaid && self.format >= format::UNPAID_WITHDRAWALS;
+        self.has_unpaid_withdrawals |= is_unpaid && self.rules.unpaid_withdrawals;
         if let Some((account, direction, amount)) = payment {
             self.admin.restrictions(account).count_payment(ctx.stamp, direction, amount);
         }
@@ -228,7 +227,7 @@ impl Cell {
     }
 
     fn note_requester(&mut self, id: PaymentId, actor: Actor) {
-        if self.format >= format::OVERSIGHT_SAFEGUARDS && !matches!(actor, Actor::Account(_)) {
+        if self.rules.oversight_safeguards && !matches!(actor, Actor::Account(_)) {
             let (requesters, payments) = (Arc::make_mut(&mut self.admin.requesters), &self.payments);
             requesters
                 .retain(|number, _| payments.get(*number).is_some_and(|payment| payment.status().is_unfinished()));
@@ -239,7 +238,7 @@ impl Cell {
     fn approves_own_withdrawal(&self, actor: Actor, command: &Command) -> bool {
         let Command::Payment(command) = command else { return false };
         let PaymentCommand::Review { payment, approves: true, .. } = **command else { return false };
-        let is_staff = matches!(actor, Actor::Staff(_)) && self.format >= format::STAFF_SAFEGUARDS;
+        let is_staff = matches!(actor, Actor::Staff(_)) && self.rules.staff_safeguards;
         (self.admin.policy.four_eyes || is_staff)
             && self.admin.requesters.get(&payment).is_some_and(|requester| actor.stands_behind(*requester))
             && self.payments.get(payment).is_some_and(|payment| payment.status() == PaymentStatus::AwaitingApproval)

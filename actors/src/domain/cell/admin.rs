@@ -6,18 +6,13 @@ use stakehold_raft::CellId;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::{Message, Oversight},
-    format,
-    money::wallet::Wallet,
-    oversight::{
-        admin::{
-            AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Safeguards, Staff, StaffId,
-            StaffView, Standing,
-        },
-        login::Holder,
-        notices::Notice,
-    },
-    types::{AccountId, Minor, Refusal},
+    command::{AdminCommand, Message, Oversight},
+    customers::{login::Holder, notices::Notice, restrictions::Standing},
+    oversight::{AdminOutcome, AdminQuery},
+    past::format,
+    staff::{Policy, STAFF_MAX, Safeguards, Staff, StaffView},
+    types::{AccountId, Minor, Refusal, Role, Roles, StaffId},
+    wallet::Wallet,
 };
 
 /// The four-eyes policy can be turned on only with this many admins.
@@ -112,7 +107,7 @@ impl Cell {
         let member = self.admin.staff.get(&staff).filter(|_| is_trusted);
         let roles = member.map_or(Roles::NONE, |member| member.roles);
         // Other cells may be raised before this one.
-        if self.format < format::BOUNDED_ACTS { roles.upgraded(staff) } else { roles }
+        if !self.rules.bounded_acts { roles.upgraded(staff) } else { roles }
     }
 
     pub(super) fn set_standing(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, standing: Standing) {
@@ -168,14 +163,14 @@ impl Cell {
 
     /// Applies [`Message::Policy`]. An older snapshot format could not store it.
     pub(super) fn learn_policy(&mut self, policy: Policy) {
-        if self.format >= format::ADMIN {
+        if self.rules.admin {
             self.admin.policy = policy;
         }
     }
 
     /// Applies [`Message::Standing`].
     pub(super) fn learn_standing(&mut self, account: AccountId, standing: Standing) {
-        if self.format >= format::ADMIN {
+        if self.rules.admin {
             self.admin.restrictions(account).standing = standing;
         }
     }
@@ -197,7 +192,7 @@ impl Cell {
             AdminQuery::Debts => AdminOutcome::Debts(self.debts()),
             AdminQuery::UnpaidWithdrawals => AdminOutcome::UnpaidWithdrawals(self.has_unpaid_withdrawals()),
             AdminQuery::Rules => {
-                let safeguards = (self.format >= format::STAFF_SAFEGUARDS).then_some(self.admin.safeguards);
+                let safeguards = (self.rules.staff_safeguards).then_some(self.admin.safeguards);
                 AdminOutcome::Rules(self.admin.policy, safeguards)
             }
             AdminQuery::KeyThresholds => {

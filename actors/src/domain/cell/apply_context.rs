@@ -10,17 +10,18 @@ use stakehold_raft::{CellId, Out, limit, machine::Stamp, reached};
 
 use super::Cell;
 use crate::domain::{
-    archive::statement::LineKind,
-    command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
+    command::{Effect, Message},
+    ledger::{Account, Posting},
     market::{Changes, Market, MarketAccount},
-    money::{
-        ledger::{Account, Posting},
-        wallet::Split,
-    },
-    ordering::funding::Funding,
-    oversight::{admin::Actor, corrections::Debt},
+    markets::funding::Funding,
     reads::views::{Few, MarketDelta},
-    types::{AccountId, MarketId, Minor},
+    types::{AccountId, Actor, MarketId, Minor},
+    wallet::{
+        Split,
+        debts::Debt,
+        statement::LineKind,
+        transfers::{CollectKind, CollectLine, CreditKind, CreditLine},
+    },
 };
 
 /// Maximum number of lines per message.

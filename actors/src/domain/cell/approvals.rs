@@ -1,4 +1,4 @@
-//! How a proposal begins and ends. [`scrutiny`](super::scrutiny) says which commands need one.
+//! How a proposal begins and ends. [`scrutiny`](crate::domain::cell::scrutiny) says which commands need one.
 
 use std::sync::Arc;
 
@@ -12,23 +12,18 @@ use super::{
     lifecycle::Call,
 };
 use crate::domain::{
-    command::{Command, Verdict},
-    format,
+    acts::{Act, ActOutcome, Deed},
+    command::{Approval, Attributed, Command, Decision, Verdict},
+    corrections::Fix,
+    customers::{notices::Notice, restrictions::Direction},
+    deadlines::Deadline,
     matches::{MatchAction, Scoreboard},
-    ordering::deadlines::Deadline,
-    oversight::{
-        admin::{
-            APPROVAL_MS, Act, ActOutcome, Actor, Approval, ApprovalId, Attributed, Decision, Deed, Direction, Role,
-            UNOPPOSED_MS,
-        },
-        corrections::Fix,
-        notices::Notice,
-    },
-    retries::{
+    oversight::{APPROVAL_MS, UNOPPOSED_MS},
+    retries::references::{Known, Stored},
+    types::{
+        Actor, ApprovalId, EventId, MarketId, Refusal, Role,
         content::{ANY_CONTENT, content},
-        references::{Known, Stored},
     },
-    types::{EventId, MarketId, Refusal},
 };
 
 impl Cell {
@@ -160,7 +155,7 @@ impl Cell {
                 denial
             }
             None => {
-                ctx.mandate.is_approved = self.format >= format::BOUNDED_ACTS;
+                ctx.mandate.is_approved = self.rules.bounded_acts;
                 (&self.perform(ctx, approval.proposer, approval.command.clone())).into()
             }
         };

@@ -1,7 +1,7 @@
 //! Finalising settled markets and archiving their orders.
 //!
 //! A result can be corrected until the market is final. After that no balance depends on its orders, so they move to
-//! the cell's history in bounded steps, unless [`filing`](super::filing) has moved them already.
+//! the cell's history in bounded steps, unless [`filing`](crate::domain::cell::filing) has moved them already.
 
 use std::sync::Arc;
 
@@ -15,9 +15,8 @@ use crate::domain::{
         filed_orders::{Filer, Search},
     },
     command::Verdict,
-    format,
+    deadlines::Deadline,
     market::Market,
-    ordering::deadlines::Deadline,
     reads::views::OrdersPage,
     types::{AccountId, MarketId, MarketResult, OrderId, OrderView, Refusal},
 };
@@ -59,17 +58,17 @@ pub enum Orders {
 impl Cell {
     /// Records when a settlement finished.
     pub(super) fn record_settled(&mut self, id: MarketId, stamp: Stamp) {
-        if self.format >= format::ORDERS_ARE_FILED
+        if self.rules.orders_are_filed
             && let Some(slot) = self.markets.get_mut(&id)
         {
             slot.archive = ArchiveState::Settled(stamp);
         }
-        if self.format >= format::FILED_WHEN_SETTLED && !self.is_sealed(id) {
+        if self.rules.filed_when_settled && !self.is_sealed(id) {
             self.schedule_sealing(id, stamp);
         }
     }
 
-    /// Migrates to [`format::ORDERS_ARE_FILED`]. Older formats kept no settlement time, so settled markets get `stamp`.
+    /// Migrates to [`orders_are_filed`](crate::domain::rules::Rules::orders_are_filed). Older formats kept no settlement time, so settled markets get `stamp`.
     pub(super) fn backfill_settled_times(&mut self, stamp: Stamp) {
         for slot in self.markets.iter_mut() {
             let market = &slot.market;
@@ -91,7 +90,7 @@ impl Cell {
 
     /// Makes the result permanent, schedules the archiving of the orders, drops the verdicts and notifies the wallets.
     pub(super) fn finalise(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) -> Result<Verdict, Refusal> {
-        let filed = self.format >= format::ORDERS_ARE_FILED;
+        let filed = self.rules.orders_are_filed;
         let slot = self.markets.get(&id).filter(|slot| filed && !slot.market.finalised());
         let before = slot.map(|slot| slot.market.clone());
         self.transition(ctx, id, |market, _| market.finalise())?;

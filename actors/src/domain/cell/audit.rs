@@ -11,8 +11,8 @@ use stakehold_raft::{CellId, reached};
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::{AuditPart, Effect, Message},
-    money::ledger::{Checkpoint, Totals},
+    command::{Effect, Message},
+    ledger::{Checkpoint, Totals, audit::AuditPart},
     records::Record,
     sportsbook::HouseTotals,
 };

@@ -5,13 +5,13 @@
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::{Action, Instruction, Verdict},
-    ordering::batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal, CHANGES_MAX, check_count},
-    retries::{
-        content::content,
-        references::{Key, Known, Stored},
+    command::Verdict,
+    ordering::{
+        batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal, CHANGES_MAX, check_count},
+        instruction::{Action, Instruction},
     },
-    types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
+    retries::references::{Key, Known, Stored},
+    types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal, content::content},
 };
 
 impl Cell {

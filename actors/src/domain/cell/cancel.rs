@@ -8,14 +8,12 @@ use super::{
     apply_context::{ApplyContext, TRADING},
 };
 use crate::domain::{
-    command::{Action, Effect, OrderKey, Verdict, WhichOrder},
+    command::{Effect, Verdict},
     market::Changes,
-    ordering::interruptions::Interruption,
-    retries::{
-        content::ANY_CONTENT,
-        references::{Key, Refused},
-    },
-    types::{AccountId, MarketId, Minor, OrderId, Refusal},
+    markets::interruptions::Interruption,
+    ordering::instruction::{Action, OrderKey, WhichOrder},
+    retries::{references::Key, refusals::Refused},
+    types::{AccountId, MarketId, Minor, OrderId, Refusal, content::ANY_CONTENT},
 };
 
 /// Minimum lifetime of a tombstone. It exceeds a call's deadline plus the longest bet delay.
@@ -89,12 +87,12 @@ impl Cell {
         reduction: Option<Minor>,
     ) -> Result<Verdict, Refusal> {
         if let (Some(by), Some(market)) = (reduction, self.market(market)) {
-            market.check_rounding_of_rest(account, order, by, self.format)?;
+            market.check_rounding_of_rest(account, order, by, self.rules)?;
         }
-        let format = self.format;
+        let rules = self.rules;
         let (cancelled, released) = self
             .on_market(ctx, market, TRADING, |market, changes| {
-                let cancelled = market.cancel_in(account, order, reduction, format, changes);
+                let cancelled = market.cancel_in(account, order, reduction, rules, changes);
                 (cancelled, released(changes, account))
             })
             .ok_or(Refusal::UnknownMarket)?;

@@ -1,4 +1,4 @@
-//! Opens and reviews [cases](crate::domain::oversight::cases), and holds withdrawals.
+//! Opens and reviews [cases](crate::domain::customers::cases), and holds withdrawals.
 
 use std::sync::Arc;
 
@@ -6,20 +6,16 @@ use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
+    acts::{ActOutcome, Deed},
     command::Verdict,
-    format,
-    listing::validation::TIME_MAX,
-    oversight::{
-        admin::{ActOutcome, Actor, Deed},
-        cases::{Case, CaseId, CaseStatus, Finding, Review, Subject},
-    },
+    customers::cases::{Case, CaseId, CaseStatus, Finding, Review, Subject},
     records::Record,
-    types::{AccountId, Minor, Refusal},
+    types::{AccountId, Actor, Minor, Refusal, validation::TIME_MAX},
 };
 
 impl Cell {
     pub(super) fn open_case(&mut self, now: Stamp, actor: Actor, finding: Finding) -> Result<Verdict, Refusal> {
-        if self.format < format::CASES || finding.subject.cell(self.head.cells) != Some(self.head.id) {
+        if !self.rules.cases || finding.subject.cell(self.head.cells) != Some(self.head.id) {
             return Err(Refusal::WrongState);
         }
         finding.validate().map_err(|_| Refusal::InvalidDefinition)?;
@@ -28,7 +24,7 @@ impl Cell {
             Subject::Market(market) if self.market(market).is_none() => return Err(Refusal::UnknownMarket),
             Subject::Account(_) | Subject::Market(_) | Subject::Cluster => {}
         }
-        let is_safeguarded = self.format >= format::OVERSIGHT_SAFEGUARDS;
+        let is_safeguarded = self.rules.oversight_safeguards;
         let answers = |case: &&Case| !is_safeguarded || case.covers(actor, &finding);
         if let Some(case) = self.cases.repeated_by(&finding).find(answers) {
             return Ok(Verdict::Case(Box::new(case.clone())));

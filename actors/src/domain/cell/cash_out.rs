@@ -11,10 +11,12 @@ use super::{
     dedup::DedupLookup,
 };
 use crate::domain::{
-    command::Instruction,
+    ledger::Account,
     market::{PlaceError, Trial},
-    money::ledger::Account,
-    ordering::cash_out::{ANY_VALUE, CashOut, CashOutRecord, CashedOut, Quote, check_share},
+    ordering::{
+        cash_out::{ANY_VALUE, CashOut, CashOutRecord, CashedOut, Quote, check_share},
+        instruction::Instruction,
+    },
     records::Record,
     retries::references::{Key, Stored},
     types::{AccountId, MarketId, Minor, OrderView, Reference, Refusal},

@@ -7,28 +7,18 @@ use stakehold_raft::{ids::kind, machine::Stamp};
 use super::{Cell, apply_context::ApplyContext, archive::ArchiveState, lifecycle::Call};
 use crate::domain::{
     command::Verdict,
-    containers::{
-        buckets::Keyed,
-        paging::{Paged, SCAN_MAX, above},
-    },
-    format,
+    containers::paging::{Paged, SCAN_MAX, above},
+    deadlines::Deadline,
     listing::{
         catalogue::{MarketRow, MarketState, MarketUpdate},
         events::Event,
         filters::{EventFilter, MarketFilter},
     },
     market::Market,
-    ordering::deadlines::Deadline,
     records::Record,
-    retries::{content::content, references::Stored},
-    types::{EventId, MarketId, Reference, Refusal},
+    retries::references::Stored,
+    types::{EventId, MarketId, Reference, Refusal, content::content},
 };
-
-impl Keyed for EventId {
-    fn bucket(&self) -> usize {
-        self.0 as usize
-    }
-}
 
 impl Cell {
     pub fn market_state(&self, market: MarketId) -> Option<MarketState> {
@@ -81,18 +71,18 @@ impl Cell {
     }
 
     pub(crate) fn has_catalogue(&self) -> bool {
-        self.format >= format::CATALOGUE
+        self.rules.catalogue
     }
 
     pub(super) fn require_catalogue(&self) -> Result<(), Refusal> {
         if self.has_catalogue() { Ok(()) } else { Err(Refusal::WrongState) }
     }
 
-    /// Migrates the markets to [`format::CATALOGUE`].
+    /// Migrates the markets to [`catalogue`](crate::domain::rules::Rules::catalogue).
     pub(super) fn extend_markets(&mut self, now: Stamp) {
         for slot in self.markets.iter_mut() {
             let at = if let ArchiveState::Settled(at) = slot.archive { at } else { now };
-            Arc::make_mut(&mut slot.market).extend_old(at);
+            Arc::make_mut(&mut slot.market).backfill_details(at);
         }
     }
 
@@ -135,8 +125,7 @@ impl Cell {
 
     /// A score settles a ruled market by the runners' places, so other names would change what a bet means.
     pub(super) fn require_own_names(&self, id: MarketId, update: &MarketUpdate) -> Result<(), Refusal> {
-        let ruled =
-            self.market(id).filter(|market| self.format >= format::BOUNDED_ACTS && self.scored(market).is_some());
+        let ruled = self.market(id).filter(|market| self.rules.bounded_acts && self.scored(market).is_some());
         if ruled.is_some_and(|market| market.is_renamed_by(update)) { Err(Refusal::NamedByRule) } else { Ok(()) }
     }
 
@@ -153,7 +142,7 @@ impl Cell {
         if let Some(start) = old_start {
             self.head.deadlines.clear(start, Deadline::Start(id));
         }
-        if new_start.map_or(self.format < format::KNOWN_OUTCOMES, |start| start > ctx.stamp) {
+        if new_start.map_or(!self.rules.known_outcomes, |start| start > ctx.stamp) {
             self.set_missed_start(id, false);
         }
         if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {

@@ -53,7 +53,7 @@ impl Cell {
 
     /// Records the results of up to `count` of a market's accounts, from index `first` on.
     pub(super) fn record_results(&mut self, at: Stamp, id: MarketId, first: usize, count: usize) {
-        let Some(slot) = self.markets.get(&id).filter(|slot| slot.market.is_extended()) else { return };
+        let Some(slot) = self.markets.get(&id).filter(|slot| slot.market.has_details()) else { return };
         for (account, amounts) in slot.market.results_from(first).take(count) {
             let settlement = slot.market.settlement_of(account);
             if settlement > 0 {

@@ -1,4 +1,4 @@
-//! Makes [corrections](crate::domain::oversight::corrections), and tells the accounts concerned.
+//! Makes [corrections](crate::domain::corrections), and tells the accounts concerned.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,17 +13,16 @@ use super::{
     lifecycle::Call,
 };
 use crate::domain::{
-    archive::statement::LineKind,
     command::{Message, Verdict},
-    format,
-    market::{Changes, Market, Plan},
-    oversight::corrections::{
-        Bets, Corrected, Correction, CorrectionId, CorrectionMessage, Debt, Fix, LISTED_MAX, MATCHES_MAX, SpanLegs,
-    },
+    corrections::{Corrected, Correction, CorrectionId, CorrectionMessage, Fix, LISTED_MAX},
+    market::{Changes, Market, MarketFix, Plan},
+    past::format,
+    reads::corrections::{Bets, MATCHES_MAX},
     records::Record,
-    retries::{content::content, references::Stored},
-    sportsbook::tickets::LiveTicket,
-    types::{AccountId, MarketId, Minor, Refusal},
+    retries::references::Stored,
+    sportsbook::{SpanLegs, tickets::LiveTicket},
+    types::{AccountId, MarketId, Minor, Refusal, content::content},
+    wallet::{debts::Debt, statement::LineKind},
 };
 
 /// A correction that can no longer be refused.
@@ -36,10 +35,14 @@ pub(super) enum Checked {
 
 impl Cell {
     pub(super) fn check_correction(&self, correction: &Correction) -> Result<Checked, Refusal> {
-        if self.format < correction.fix.format() {
+        if !correction.fix.is_allowed(self.rules) {
             return Err(Refusal::WrongState);
         }
         correction.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        let in_market = |id, fix| {
+            let plan = self.market(id).ok_or(Refusal::UnknownMarket)?.plan_correction(fix)?;
+            Ok::<_, Refusal>(Checked::Bets(vec![(id, plan)], None))
+        };
         Ok(match correction.fix {
             Fix::VoidSpan { event, account, span } => {
                 let markets = self.markets_in(event)?.iter().copied();
@@ -47,14 +50,13 @@ impl Cell {
                 self.check_span(SpanLegs { markets, account, span })?
             }
             Fix::VoidBets { market, bets: Bets { ref orders, account, span: Some(span) } }
-                if orders.is_empty() && self.format >= format::EXACT_CORRECTIONS =>
+                if orders.is_empty() && self.rules.exact_corrections =>
             {
                 self.check_span(SpanLegs { markets: [market].into(), account, span })?
             }
-            Fix::VoidBets { market, .. } | Fix::Factor { market, .. } | Fix::NonRunner { market, .. } => {
-                let plan = self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(&correction.fix)?;
-                Checked::Bets(vec![(market, plan)], None)
-            }
+            Fix::VoidBets { market, ref bets } => in_market(market, MarketFix::Void(bets))?,
+            Fix::Factor { market, runner, factor } => in_market(market, MarketFix::Factor { runner, factor })?,
+            Fix::NonRunner { market, runner, factor } => in_market(market, MarketFix::NonRunner { runner, factor })?,
             Fix::VoidTicket { ticket, leg } => Checked::Ticket(self.amended_ticket(ticket, leg, None)?.into()),
             Fix::Reprice { ticket, leg, price } => {
                 Checked::Ticket(self.amended_ticket(ticket, Some(leg), Some(price))?.into())
@@ -69,11 +71,9 @@ impl Cell {
     fn check_span(&self, legs: SpanLegs) -> Result<Checked, Refusal> {
         let (mut plans, mut matches) = (Vec::new(), 0);
         for &market in &legs.markets {
-            let fix = Fix::VoidBets {
-                market,
-                bets: Bets { orders: Vec::new(), account: legs.account, span: Some(legs.span) },
-            };
-            let plan = match self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(&fix) {
+            let bets = Bets { orders: Vec::new(), account: legs.account, span: Some(legs.span) };
+            let plan = match self.market(market).ok_or(Refusal::UnknownMarket)?.plan_correction(MarketFix::Void(&bets))
+            {
                 Err(Refusal::NothingToCorrect) => continue,
                 plan => plan?,
             };
@@ -108,7 +108,7 @@ impl Cell {
     }
 
     pub(super) fn correct(&mut self, ctx: &mut ApplyContext<'_>, correction: &Correction) -> Result<Verdict, Refusal> {
-        if self.format < correction.fix.format() {
+        if !correction.fix.is_allowed(self.rules) {
             return Err(Refusal::WrongState);
         }
         self.operator_call(&correction.reference, content(&Call::Correct(correction)), |cell| {
@@ -138,7 +138,7 @@ impl Cell {
     ) -> Result<(), Refusal> {
         let market = self.market(id).ok_or(Refusal::UnknownMarket)?;
         let (voided, outcome, race) = (market.voided_by(&plan), market.outcome(), market.race());
-        let is_score = self.format >= format::RESULTS_REST && self.follows_score(market);
+        let is_score = self.rules.results_rest && self.follows_score(market);
         let mut parties: BTreeMap<CellId, Vec<AccountId>> = BTreeMap::new();
         for account in market.parties_to(&plan) {
             parties.entry(self.wallet_cell(account)).or_default().push(account);

@@ -9,11 +9,14 @@ use super::{
     apply_context::{ApplyContext, TRADING, TransferKinds},
 };
 use crate::domain::{
-    command::{CollectLine, CreditKind, CreditLine},
-    format,
-    money::ledger::Account,
-    oversight::corrections::{CorrectionMessage, Debt, LISTED_MAX},
+    corrections::{CorrectionMessage, LISTED_MAX},
+    ledger::Account,
+    past::format,
     types::{AccountId, MarketId, Minor},
+    wallet::{
+        debts::Debt,
+        transfers::{CollectLine, CreditKind, CreditLine},
+    },
 };
 
 impl Cell {
@@ -21,7 +24,7 @@ impl Cell {
     pub(super) fn open_debt(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, line: &CollectLine, left: Minor) {
         let account = line.account;
         let mut new = Debt { account, market, since: ctx.stamp, collected: line.amount, left };
-        if left == Minor::ZERO || self.format >= format::EXACT_CORRECTIONS {
+        if left == Minor::ZERO || self.rules.exact_corrections {
             ctx.paid.push(new.take_paid());
         }
         if left == Minor::ZERO {
@@ -76,7 +79,7 @@ impl Cell {
                     ctx.paid.extend(Arc::make_mut(&mut self.admin.corrections).repay(
                         account,
                         amount,
-                        self.format >= format::EXACT_CORRECTIONS,
+                        self.rules.exact_corrections,
                     ));
                 }
             }

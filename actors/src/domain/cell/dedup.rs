@@ -2,7 +2,7 @@
 //!
 //! An instruction's verdict is stored with its market; those of wallet and operator calls are stored with the cell. A
 //! final market accepts no instructions, so it can drop its verdicts without risking a second effect. The same holds
-//! for a [sealed](super::filing) market, which the lookups here treat as final.
+//! for a [sealed](crate::domain::cell::filing) market, which the lookups here treat as final.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use stakehold_raft::reached;
 
 use super::Cell;
 use crate::domain::{
-    format,
     retries::references::{Key, Known, References, Stored},
     types::{MarketId, Refusal},
 };
@@ -20,7 +19,7 @@ use crate::domain::{
 pub(super) struct Verdicts {
     /// Verdicts of wallet and operator calls.
     pub calls: References,
-    /// Verdicts of instructions for unknown markets, and all verdicts from before [`format::ANSWERS_BY_MARKET`],
+    /// Verdicts of instructions for unknown markets, and all verdicts from before [`answers_by_market`](crate::domain::rules::Rules::answers_by_market),
     /// because a key does not reveal its market.
     pub unassigned: References,
 }
@@ -36,7 +35,7 @@ pub(super) enum DedupLookup {
 
 impl Cell {
     fn by_market(&self) -> bool {
-        self.format >= format::ANSWERS_BY_MARKET
+        self.rules.answers_by_market
     }
 
     /// Number of stored verdicts.
@@ -132,7 +131,7 @@ impl Cell {
         }
     }
 
-    /// Migrates to [`format::ANSWERS_BY_MARKET`], whose snapshots list verdicts in insertion order. A replica restored
+    /// Migrates to [`answers_by_market`](crate::domain::rules::Rules::answers_by_market), whose snapshots list verdicts in insertion order. A replica restored
     /// from an older snapshot does not know that order, so every replica sorts the existing verdicts by key.
     pub(super) fn sort_verdicts(&mut self) {
         self.verdicts.unassigned = self.verdicts.unassigned.in_order();

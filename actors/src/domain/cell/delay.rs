@@ -10,13 +10,13 @@ use super::{
     apply_context::{ApplyContext, TRADING},
 };
 use crate::domain::{
-    command::{Admission, Effect, Instruction, Verdict},
-    format,
+    command::{Effect, Verdict},
+    deadlines::Deadline,
+    ledger::Account,
     market::{Delayed, PlaceError},
-    money::ledger::Account,
     ordering::{
-        deadlines::Deadline,
         delay::{DelayRules, LATENESS_MS_MAX},
+        instruction::{Admission, Instruction},
     },
     retries::references::Key,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Reference, Refusal},
@@ -24,7 +24,7 @@ use crate::domain::{
 
 impl Cell {
     pub(super) fn require_delay_rules(&self) -> Result<(), Refusal> {
-        if self.format >= format::MARKET_SAFEGUARDS { Ok(()) } else { Err(Refusal::WrongState) }
+        if self.rules.market_safeguards { Ok(()) } else { Err(Refusal::WrongState) }
     }
 
     pub(super) fn set_delay_rules(

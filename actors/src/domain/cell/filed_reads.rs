@@ -1,4 +1,4 @@
-//! Reads of the answers and trades of a market that may be [filed](super::filing). A read returns a search, which the
+//! Reads of the answers and trades of a market that may be [filed](crate::domain::cell::filing). A read returns a search, which the
 //! caller completes from the cell's history.
 
 use super::{Cell, MarketSlot};

@@ -20,11 +20,10 @@ use crate::domain::{
         filed_details::DetailTree,
         filed_orders::{Filer, Sheet},
         filed_trades::{Moment, TradeFiler},
-        filed_tree::{Child, Levels, Writer},
     },
-    format,
-    ordering::deadlines::Deadline,
-    retries::references::{SortKey, Sorter},
+    containers::filed_tree::{Child, Levels, Writer},
+    deadlines::Deadline,
+    retries::sorter::{SortKey, Sorter},
     types::{MarketId, OrderId},
 };
 
@@ -85,7 +84,7 @@ impl Cell {
     pub(super) fn filing_step(&mut self, ctx: &ApplyContext<'_>) {
         // A correction that has begun to report its orders needs them until it ends.
         let is_ready = |id: &MarketId| self.market(*id).is_some_and(|market| !market.settling());
-        let (count, keeps_matches) = (self.head.accounts_per_step, self.format >= format::CORRECTIONS);
+        let (count, keeps_matches) = (self.head.accounts_per_step, self.rules.corrections);
         if let Some(id) = self.markets.to_file.iter().copied().find(is_ready)
             && let Some(slot) = self.markets.get_mut(&id)
             && slot.file(count, keeps_matches, &mut Writer { history: &mut self.history, filing: self.filing })

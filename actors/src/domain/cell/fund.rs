@@ -5,17 +5,21 @@ use stakehold_raft::reached;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    archive::statement::LineKind,
-    command::{CollectLine, CreditLine, Fund, Funded, Message, Verdict},
-    format,
-    money::{ledger::Account, wallet::MAX_BALANCE},
+    command::{Message, Verdict},
+    ledger::Account,
+    ordering::instruction::{Fund, Funded},
     types::{AccountId, MarketId, Minor, Refusal},
+    wallet::{
+        MAX_BALANCE,
+        statement::LineKind,
+        transfers::{CollectLine, CreditLine},
+    },
 };
 
 impl Cell {
     /// The smallest [`Fund`] amount that this cell accepts. A format upgrade never raises it.
     fn least_funding(&self) -> Minor {
-        if self.format >= format::FUNDING_OF_NOTHING { Minor::ZERO } else { Minor(1) }
+        if self.rules.funding_of_nothing { Minor::ZERO } else { Minor(1) }
     }
 
     /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
@@ -47,7 +51,7 @@ impl Cell {
         };
         let wallet = self.wallets.get(account);
         let discount_bp = wallet.map_or(0, |wallet| wallet.discount_bp);
-        let reports_means = self.format >= format::WALLET_TELLS_ITS_MEANS;
+        let reports_means = self.rules.wallet_tells_its_means;
         let means = refusal.filter(|_| reports_means).and_then(|refusal| wallet?.means(market, refusal));
         let is_limited = matches!(refusal, Some(Refusal::StakeLimit | Refusal::LossLimit));
         let means = if is_limited { self.limited_means(ctx.stamp, account, market) } else { means };

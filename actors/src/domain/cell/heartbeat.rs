@@ -10,10 +10,10 @@ use stakehold_raft::{machine::Stamp, reached};
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Effect, Message, Verdict},
-    format,
-    money::wallet::Heartbeat,
-    ordering::{deadlines::Deadline, interruptions::Interruption},
+    deadlines::Deadline,
+    markets::interruptions::Interruption,
     types::{AccountId, MarketId, Refusal},
+    wallet::Heartbeat,
 };
 
 /// Network and commit latency alone could trip a shorter timeout.
@@ -74,7 +74,7 @@ impl Cell {
             "a heartbeat of account {account} expired that was not armed"
         );
         reached!("heartbeat.expired");
-        if self.format >= format::BETTING_PRODUCTS {
+        if self.rules.betting_products {
             self.expiries.insert(account, Expiry { at: ctx.stamp, reported_to: None });
         }
         ctx.emit(Effect::HeartbeatExpired { account });
@@ -96,7 +96,7 @@ impl Cell {
     /// Advances the account's cancel epoch in all markets of this cell, so that orders admitted earlier are refused.
     pub(super) fn cancel_admitted(&mut self, ctx: &ApplyContext<'_>, account: AccountId) {
         // Older snapshot formats cannot store the counter.
-        if self.format < format::CANCELS_EVERYWHERE {
+        if !self.rules.cancels_everywhere {
             return;
         }
         self.record_interruption(ctx, Interruption::CancelledEverywhere(account));
@@ -109,7 +109,7 @@ impl Cell {
     }
 
     pub(super) fn cancel_in_all(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
-        if self.format >= format::CANCELS_EVERYWHERE {
+        if self.rules.cancels_everywhere {
             self.cancel_admitted(ctx, account);
             let (own, cells) = (self.head.id, self.head.cells);
             for to in cells.all().filter(|to| *to != own) {

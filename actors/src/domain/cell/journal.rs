@@ -6,16 +6,11 @@ use stakehold_raft::{journal::Journal, machine::Stamp};
 
 use super::Cell;
 use crate::domain::{
-    format,
-    listing::validation::NAME_CHARS_MAX,
+    ledger::{Account, Posting},
     market::Changes,
-    money::{
-        ledger::{Account, Posting},
-        payments::Provider,
-    },
     reads::views::{Few, MarketView},
     records::{LINES_MAX, Record},
-    types::{AccountId, MarketId, Minor},
+    types::{AccountId, MarketId, Minor, Provider, validation::NAME_CHARS_MAX},
 };
 
 /// A volume and its last record must fit in one mesh frame, which can be set as low as 3 MiB.
@@ -49,7 +44,7 @@ impl Cell {
     }
 
     pub(super) fn has_journal(&self) -> bool {
-        self.format >= format::JOURNAL
+        self.rules.journal
     }
 
     pub(super) fn record(&mut self, at: Stamp, record: &Record) {

@@ -5,7 +5,7 @@ use stakehold_raft::machine::Stamp;
 use super::Cell;
 use crate::domain::{
     command::Verdict,
-    oversight::ledger_log::{LedgerLog, SaltSecret},
+    ledger::log::{LedgerLog, SaltSecret},
     types::Refusal,
 };
 

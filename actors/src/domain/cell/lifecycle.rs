@@ -14,21 +14,18 @@ use super::{
 use crate::domain::{
     archive::filed_details::DetailTree,
     command::Verdict,
-    format,
+    corrections::Correction,
+    deadlines::Deadline,
     listing::{
         catalogue::{Catalogue, MarketUpdate},
         events::Event,
         options::{MarketOptions, NonRunners},
     },
     market::{Changes, Market},
+    markets::interruptions::Interruption,
     matches::MatchCall,
-    ordering::{deadlines::Deadline, interruptions::Interruption},
-    oversight::corrections::Correction,
-    retries::{
-        content::content,
-        references::{Key, Known, Stored},
-    },
-    types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
+    retries::references::{Key, Known, Stored},
+    types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId, content::content},
 };
 
 /// Input to the content hash. The variant distinguishes different commands that use the same reference.
@@ -77,7 +74,7 @@ impl Cell {
         non_runners: NonRunners,
         is_firm: bool,
     ) -> Result<MarketId, Refusal> {
-        if non_runners != NonRunners::Uncovered && self.format < format::MARKET_OPTIONS {
+        if non_runners != NonRunners::Uncovered && !self.rules.market_options {
             return Err(Refusal::InvalidDefinition);
         }
         if self.head.cells.cell_of(kind::EVENT, definition.event.0) != self.head.id {
@@ -90,14 +87,8 @@ impl Cell {
         }
         let id = MarketId::new(self.head.id.0, self.head.markets + 1);
         let (event, start) = (definition.event, definition.start);
-        let mut market = Market::in_format(self.format, id, definition)?;
-        if self.format >= format::MARKET_SAFEGUARDS {
-            market.supplement_new(is_firm);
-        }
-        market.set_non_runners(non_runners);
-        if self.has_catalogue() {
-            market.extend_new(Catalogue::clone(&options.catalogue));
-        }
+        let mut market = Market::by_rules(self.rules, id, definition)?;
+        market.set_up(self.rules, &options.catalogue, non_runners, is_firm);
         self.head.markets += 1;
         let (funding, verdicts, self_cancelled) = Default::default();
         let slot = MarketSlot {
@@ -180,11 +171,11 @@ impl Cell {
             let suspended = self.suspend(ctx, id);
             assert_eq!(suspended, Ok(Verdict::Done), "an open market can be suspended");
         }
-        self.set_missed_start(id, !open || self.format >= format::KNOWN_OUTCOMES);
+        self.set_missed_start(id, !open || self.rules.known_outcomes);
     }
 
     pub(super) fn set_missed_start(&mut self, id: MarketId, has_missed_start: bool) {
-        if let Some(slot) = self.markets.get_mut(&id).filter(|_| self.format >= format::MARKET_SAFEGUARDS) {
+        if let Some(slot) = self.markets.get_mut(&id).filter(|_| self.rules.market_safeguards) {
             Arc::make_mut(&mut slot.market).set_missed_start(has_missed_start);
         }
     }
@@ -198,8 +189,8 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Remove(market, runner, factor)), |cell| {
-            let (format, pending) = (cell.format, cell.pending_without(market, runner)?);
-            cell.transition(ctx, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
+            let (rules, pending) = (cell.rules, cell.pending_without(market, runner)?);
+            cell.transition(ctx, market, |market, changes| market.remove_runner(rules, runner, factor, changes))?;
             if let Some(pending) = pending {
                 Arc::make_mut(&mut cell.pending).insert(market, pending);
             }

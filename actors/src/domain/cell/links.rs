@@ -1,17 +1,16 @@
-//! Carries a time-out or an exclusion along the [links](crate::domain::oversight::links) between accounts.
+//! Carries a time-out or an exclusion along the [links](crate::domain::customers::links) between accounts.
 
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Oversight,
-    oversight::{
-        admin::Actor,
+    customers::{
         cases::{Finding, Rule, Subject},
         links::{Bar, Likeness, LinkMessage, MARKS_MAX, Mark},
         person::{Details, Identity, Person},
     },
-    types::AccountId,
+    types::{AccountId, Actor},
 };
 
 impl Cell {

@@ -1,18 +1,19 @@
-//! The cell's [logins](crate::domain::oversight::login), and their effects on accounts and on the record of acts.
+//! The cell's [logins](crate::domain::customers::login), and their effects on accounts and on the record of acts.
 
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
+    acts::{ActOutcome, Deed},
     command::Verdict,
-    format,
-    oversight::{
-        admin::{ActOutcome, Deed, HOLD_MS, Standing},
-        login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+    customers::{
+        factors::FactorUse,
+        login::{Asker, Holder, LoginAction, LoginCommand, LoginKind, LoginOutcome, LoginQuery, LoginView},
         notices::Notice,
         person::{KeyRecovery, SUSPENDED},
+        restrictions::{HOLD_MS, Standing},
     },
-    records::{LoginKind, Record},
+    records::Record,
     types::{AccountId, Refusal},
 };
 
@@ -22,7 +23,7 @@ impl Cell {
         ctx: &mut ApplyContext<'_>,
         command: LoginCommand,
     ) -> Result<Verdict, Refusal> {
-        if self.format < format::LOGINS {
+        if !self.rules.logins {
             return Err(Refusal::WrongState);
         }
         let (now, LoginCommand { holder, asker, action }) = (ctx.stamp, &command);
@@ -52,7 +53,7 @@ impl Cell {
         );
         let (record, notice) = (self.login_record(holder, action), Notice::of(action));
         let is_login = matches!(action, LoginAction::Finish { .. });
-        let outcome = if self.format >= format::CUSTOMER_ALLOWANCES {
+        let outcome = if self.rules.customer_allowances {
             self.logins.apply_keeping_networks(now, command)
         } else {
             self.logins.apply(now, command)
@@ -101,7 +102,7 @@ impl Cell {
     pub(super) fn hold_withdrawals(&mut self, now: Stamp, holder: Holder) {
         if let Holder::Account(account) = holder {
             // A dropped case may have left a longer hold.
-            let longer = if self.format >= format::OVERSIGHT_SAFEGUARDS { self.admin.held_until(account) } else { 0 };
+            let longer = if self.rules.oversight_safeguards { self.admin.held_until(account) } else { 0 };
             self.admin.restrictions(account).held_until = now.saturating_add(HOLD_MS).max(longer);
         }
     }

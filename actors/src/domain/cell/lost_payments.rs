@@ -6,16 +6,14 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    money::{
-        payments::{Flow, NewPayment, Observation, Payment, PaymentId},
-        wallet::MAX_BALANCE,
-    },
-    oversight::{admin::Standing, cases::Rule},
-    retries::{
+    customers::{cases::Rule, restrictions::Standing},
+    payments::{Flow, NewPayment, Observation, Payment, PaymentId},
+    retries::references::{Key, Known, Stored},
+    types::{
+        Minor, Reference, Refusal,
         content::{ANY_CONTENT, content},
-        references::{Key, Known, Stored},
     },
-    types::{Minor, Reference, Refusal},
+    wallet::MAX_BALANCE,
 };
 
 /// The name of an account of which only payments are left.

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use super::{Cell, accounts::Call, apply_context::ApplyContext};
 use crate::domain::{
-    archive::statement::LineKind,
     command::Verdict,
-    money::ledger::Account,
-    records::{PaymentKind, Record},
+    ledger::Account,
+    payments::PaymentKind,
+    records::Record,
     types::{AccountId, Minor, Reference, Refusal},
+    wallet::statement::LineKind,
 };
 
 impl Cell {

@@ -1,4 +1,4 @@
-//! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](super::scores) has the results.
+//! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](crate::domain::cell::scores) has the results.
 
 use std::sync::Arc;
 
@@ -7,16 +7,15 @@ use stakehold_raft::{ids::kind, machine::Stamp};
 use super::{Cell, apply_context::ApplyContext, lifecycle::Call};
 use crate::domain::{
     command::{Command, Verdict},
-    format,
+    corrections::Fix,
     listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
     market::Market,
     matches::{
         EVENT_MARKETS_MAX, Fixture, Match, MatchAction, MatchCall, MatchMarket, MatchView, RuleKind, RuledMarket,
         Scoreboard, Scored,
     },
-    oversight::corrections::Fix,
-    retries::{content::content, references::Stored},
-    types::{EventId, MarketId, MarketStatus, Refusal, RunnerId},
+    retries::references::Stored,
+    types::{EventId, MarketId, MarketStatus, Refusal, RunnerId, content::content},
 };
 
 impl Cell {
@@ -26,7 +25,7 @@ impl Cell {
         call: &MatchCall,
         is_firm: bool,
     ) -> Result<Verdict, Refusal> {
-        if self.format < call.format() {
+        if !call.is_allowed(self.rules) {
             return Err(Refusal::WrongState);
         }
         let (event, content) = (call.event, content(&Call::Match(call)));
@@ -107,7 +106,7 @@ impl Cell {
             self.store_event(ctx.stamp, Box::new(fixture.event.clone()));
         }
         for new in missing {
-            let name = new.name.clone().filter(|_| self.format < format::BOUNDED_ACTS);
+            let name = new.name.clone().filter(|_| !self.rules.bounded_acts);
             let (definition, options) = RuledMarket { name, ..new.clone() }.define(fixture, known.start);
             let market =
                 self.add_market(ctx, definition, &options, NonRunners::None, is_firm).expect("the fixture is valid");
@@ -130,10 +129,10 @@ impl Cell {
         if unused.is_empty() { Err(Refusal::HasOrders) } else { Ok(unused) }
     }
 
-    /// The kind of a ruled market that was created in [`format::SELECTION_IDS`] or later.
+    /// The kind of a ruled market that was created in [`selection_ids`](crate::domain::rules::Rules::selection_ids) or later.
     pub(super) fn new_rule(&self, id: MarketId) -> Result<Option<RuleKind>, Refusal> {
         let scored = self.scored(self.market(id).ok_or(Refusal::UnknownMarket)?);
-        let is_new = self.format >= format::SELECTION_IDS && Some(id) > self.last_old_market;
+        let is_new = self.rules.selection_ids && Some(id) > self.last_old_market;
         Ok(scored.filter(|_| is_new).map(|scored| scored.rule.kind))
     }
 
@@ -200,14 +199,14 @@ impl Cell {
 
     /// Tells a market what no snapshot stores for it: its format's rules, and the runners that the score has decided.
     pub(super) fn derive_guards(&mut self, id: MarketId) {
-        let Some(market) = self.market(id).filter(|_| self.format >= format::KNOWN_OUTCOMES) else { return };
+        let Some(market) = self.market(id).filter(|_| self.rules.known_outcomes) else { return };
         let known = self.matches.get(&market.definition().event);
         let rule = known.and_then(|known| Some((&known.scored(id)?.rule, known.board)));
         let is_decided = |runner| rule.is_some_and(|(rule, board)| rule.decides_runner(board, runner));
         let decided = market.definition().runners.iter().zip(0..).filter(|(runner, _)| is_decided(runner.id));
         let guard = (market.status() != MarketStatus::Closed).then(|| decided.map(|(_, number)| number).collect());
-        if !market.has_guard(self.format, guard.as_ref()) {
-            Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).set_guard(self.format, guard);
+        if !market.has_guard(self.rules, guard.as_ref()) {
+            Arc::make_mut(&mut self.markets.get_mut(&id).expect("it was read").market).set_guard(self.rules, guard);
         }
     }
 
@@ -241,7 +240,7 @@ impl Cell {
                 match (&call.action, self.matches.get(&call.event)) {
                     (MatchAction::Score { report, .. }, Some(known)) => {
                         // Every price depends on a goal that cannot take effect before the approval.
-                        let has_late_goal = self.format >= format::RESULTS_REST && !known.board.takes_goal_of(*report);
+                        let has_late_goal = self.rules.results_rest && !known.board.takes_goal_of(*report);
                         has_late_goal || known.board.with(*report).is_ok_and(|board| known.decides(id, board))
                     }
                     (action, _) => matches!(action, MatchAction::Void { .. } | MatchAction::Abandon { .. }),

@@ -7,7 +7,6 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    format,
     market::Market,
     matches::{MOVE_DAYS_MAX, Match, Wait, WaitingMatch},
     types::{EventId, MarketStatus, Minor},
@@ -43,7 +42,7 @@ impl Cell {
 
     /// The match's move, if it has bets and gets this start.
     fn move_to(&self, event: EventId, start: Option<u64>) -> Option<Move> {
-        let known = self.matches.get(&event).filter(|_| self.format >= format::MOVED_MATCHES)?;
+        let known = self.matches.get(&event).filter(|_| self.rules.moved_matches)?;
         let first = || self.has_bets(event).then_some(Move { from: known.start, is_far: false });
         let so_far = self.moves.get(&event).copied().or_else(first)?;
         Some(Move { is_far: so_far.is_far || start.is_some_and(|start| so_far.is_far_from(start)), ..so_far })

@@ -1,11 +1,10 @@
-//! Keeps the [notices](crate::domain::oversight::notices) that wait for the mail server.
+//! Keeps the [notices](crate::domain::customers::notices) that wait for the mail server.
 
 use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
-    format,
-    oversight::notices::{Notice, WITHDRAWALS_MAX},
+    customers::notices::{Notice, WITHDRAWALS_MAX},
     types::AccountId,
 };
 
@@ -13,7 +12,7 @@ impl Cell {
     /// Does nothing for an account that has confirmed no address.
     pub(super) fn notify(&mut self, now: Stamp, account: AccountId, notice: Notice) {
         let has_address = self.admin.people.accounts.get(&account).is_some_and(|person| person.details.is_some());
-        if !has_address || self.format < format::CUSTOMER_SAFEGUARDS {
+        if !has_address || !self.rules.customer_safeguards {
             return;
         }
         let waiting = self.admin.people.care.notices.get_or_default(account);

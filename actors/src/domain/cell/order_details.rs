@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::{Cell, archive::ArchiveState};
 use crate::domain::{
     archive::{
-        filed_details::{DetailSearch, DetailTree, Selection},
+        filed_details::{DetailSearch, DetailTree},
         order_locator::MarketSearch,
     },
+    reads::bet_result::Selection,
     types::{MarketId, OrderId, Refusal},
 };
 

@@ -11,16 +11,18 @@ use super::{
     dedup::DedupLookup,
 };
 use crate::domain::{
-    command::{Action, Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
-    format,
+    command::{Effect, Verdict},
+    deadlines::Deadline,
+    ledger::Account,
     market::{Market, PlaceError, ReplaceRequest},
-    money::ledger::Account,
-    ordering::{
-        deadlines::Deadline,
-        funding::{MAX_PENDING_MS, Pending, max_attempts},
+    markets::funding::{MAX_PENDING_MS, Pending, max_attempts},
+    ordering::instruction::{Action, Admission, Funded, Instruction, Replacement},
+    retries::{
+        references::{Key, Stored},
+        refusals::Refused,
     },
-    retries::references::{Key, Refused, Stored},
     types::{AccountId, MarketId, MarketStatus, Minor, OrderView, Persistence, Refusal},
+    wallet::transfers::{CreditKind, CreditLine},
 };
 
 type Outcome = Result<OrderView, Refusal>;
@@ -148,9 +150,7 @@ impl Cell {
             (Ok(Taken::Delayed(_)), _) => return self.grant_discount(market, account, discount_bp),
             (Ok(Taken::Executed(view)), _) => Ok(view),
             (Err(PlaceError::Refused(refusal)), _) | (Err(PlaceError::Short(_)), Some(refusal)) => Err(refusal),
-            (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.format) => {
-                Err(Refusal::InsufficientFunds)
-            }
+            (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.rules) => Err(Refusal::InsufficientFunds),
             (Err(PlaceError::Short(short)), None) => {
                 let expires = admission.good_until.min(ctx.stamp.saturating_add(MAX_PENDING_MS)).saturating_add(1);
                 reached!("fund.pending");
@@ -174,7 +174,7 @@ impl Cell {
             refusal,
             Refusal::InsufficientFunds | Refusal::AccountCap | Refusal::StakeLimit | Refusal::LossLimit
         );
-        for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS
+        for_money && attempt == 1 && self.rules.asks_for_less
     }
 
     /// Whether to retry because the account's `means` cover its margin plus `more`. The money that the wallet lacked
@@ -223,7 +223,7 @@ impl Cell {
         }
         self.check_terms(&slot.market, instruction)?;
         slot.market.check_delay_rules(instruction)?;
-        if let Some(short) = slot.market.shortfall_before_plan(instruction, money, self.format) {
+        if let Some(short) = slot.market.shortfall_before_plan(instruction, money, self.rules) {
             return Err(PlaceError::Short(short));
         }
         self.check_rounding(&slot.market, instruction)?;
@@ -247,8 +247,8 @@ impl Cell {
         }
         let stamp = ctx.stamp;
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
-        let stays_post_only = self.format >= format::STAYS_POST_ONLY;
-        let format = self.format;
+        let stays_post_only = self.rules.stays_post_only;
+        let rules = self.rules;
         let (view, self_cancelled) = self
             .on_market(ctx, id, TRADING, |market, changes| {
                 let view = match instruction.action() {
@@ -262,7 +262,7 @@ impl Cell {
                         }
                         placed
                     }
-                    Action::Batch(batch) => return market.place_batch(order, batch, money, others, format, changes),
+                    Action::Batch(batch) => return market.place_batch(order, batch, money, others, rules, changes),
                     Action::CashOut(_) => unreachable!("a cash-out has returned above"),
                     Action::Replace(replacement) => {
                         let request = ReplaceRequest { index: instruction.reference().1, ..replacement.into() };
@@ -277,7 +277,7 @@ impl Cell {
             })
             .ok_or(Refusal::UnknownMarket)??;
         if !self_cancelled.is_empty()
-            && self.format >= format::SELF_CANCELS
+            && self.rules.self_cancels
             && let Some(slot) = self.markets.get_mut(&id)
         {
             Arc::make_mut(&mut slot.self_cancelled).extend(self_cancelled);
@@ -322,8 +322,8 @@ impl Cell {
     /// See [`Market::check_rounding`].
     pub(super) fn check_rounding(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
         match instruction.action() {
-            Action::Place(order) => market.check_rounding(order, self.format),
-            Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
+            Action::Place(order) => market.check_rounding(order, self.rules),
+            Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.rules),
             // The market checks each order of these in its turn.
             Action::Batch(_) | Action::CashOut(_) => Ok(()),
         }

@@ -1,23 +1,19 @@
-//! Moves the money of [payments](crate::domain::money::payments): each change posts the difference between what the old and
+//! Moves the money of [payments](crate::domain::payments): each change posts the difference between what the old and
 //! the new state are due.
 
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    archive::statement::LineKind,
-    format,
-    money::{
-        decimals::Decimals,
-        ledger::Account,
-        payments::{Currency, Facts, Flow, Holder, NewPayment, Payment, Provider},
+    customers::cases::{Finding, Rule, Subject},
+    ledger::Account,
+    payments::{Facts, Flow, Holder, NewPayment, Payment, PaymentKind},
+    records::Record,
+    types::{
+        Actor, Minor, Provider, Reference,
+        decimals::{Currency, Decimals},
     },
-    oversight::{
-        admin::Actor,
-        cases::{Finding, Rule, Subject},
-    },
-    records::{PaymentKind, Record},
-    types::{Minor, Reference},
+    wallet::statement::LineKind,
 };
 
 impl Cell {
@@ -27,10 +23,10 @@ impl Cell {
         let NewPayment { id, flow, amount, .. } = payment.call;
         let mut updated = ctx.stamp;
         // A revision names the state that it has read by this time, so no two states may share it.
-        let revised_from = if flow == Flow::Deposit { format::PAYMENT_SAFEGUARDS } else { format::PAID_ONCE };
+        let is_revisable = if flow == Flow::Deposit { self.rules.payment_safeguards } else { self.rules.paid_once };
         if let Some(before) =
             before.as_ref().filter(|before| before.facts.completed || flow == Flow::Withdrawal && before.facts.returned)
-            && self.format >= revised_from
+            && is_revisable
         {
             updated = updated.max(before.updated.saturating_add(1));
         }
@@ -73,7 +69,7 @@ impl Cell {
             self.record_payment(now, call, kind, change.max(-change));
         }
         if captured.is_positive() {
-            let is_over_limit = self.format >= format::PAYMENT_SAFEGUARDS
+            let is_over_limit = self.rules.payment_safeguards
                 && self.protections.check_deposit(now, call.id.account, captured).is_err();
             self.protections.count_deposit(now, call.id.account, captured);
             if self.check_allowed(now, payment).is_err() {
@@ -199,7 +195,7 @@ impl Cell {
 
     /// A node uses a provider only if the exchange counts in the currency's own decimals.
     pub(super) fn in_units(&self, amount: Minor, currency: Currency) -> String {
-        if self.format < format::PAYMENT_SAFEGUARDS { Decimals::TWO } else { Decimals::of(currency) }.format(amount.0)
+        if !self.rules.payment_safeguards { Decimals::TWO } else { Decimals::of(currency) }.format(amount.0)
     }
 
     /// The balances of the providers' accounts, and one entry for each withdrawal that is under way.

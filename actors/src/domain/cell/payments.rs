@@ -1,6 +1,5 @@
-//! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::money::payments).
+//! The rules of each [`PaymentCommand`], and the reads of [payments](crate::domain::payments).
 
-use crate::domain::money::payments::Provider;
 use stakehold_raft::machine::Stamp;
 
 use super::{
@@ -11,21 +10,17 @@ use super::{
 use crate::domain::{
     command::Verdict,
     containers::paging::Paged,
-    format,
-    money::{
-        payments::{
-            Facts, Flow, Handling, Holder, Mark, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand,
-            PaymentId, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX,
-            UNPAID_BY_STAFF_MAX,
-        },
-        wallet::MAX_BALANCE,
-    },
-    oversight::{
-        admin::Direction,
+    customers::{
         cases::{DAY_MS, Rule},
         notices::Notice,
+        restrictions::Direction,
     },
-    types::{AccountId, Minor, Reference, Refusal},
+    payments::{
+        Facts, Flow, Handling, Holder, Mark, NewPayment, Observation, PER_DAY_MAX, Payment, PaymentCommand, PaymentId,
+        PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, Step, UNFINISHED_MAX, UNPAID_BY_STAFF_MAX,
+    },
+    types::{AccountId, Minor, Provider, Reference, Refusal},
+    wallet::MAX_BALANCE,
 };
 
 impl Cell {
@@ -34,7 +29,7 @@ impl Cell {
         ctx: &mut ApplyContext<'_>,
         command: PaymentCommand,
     ) -> Result<Verdict, Refusal> {
-        if self.format < format::PAYMENTS {
+        if !self.rules.payments {
             return Err(Refusal::WrongState);
         }
         let by_id = |id| self.payments.by_id(id).cloned().ok_or(Refusal::UnknownPayment);
@@ -43,7 +38,7 @@ impl Cell {
             | PaymentCommand::Revise { .. }
             | PaymentCommand::ByStaff { .. }
             | PaymentCommand::Adopt(..)
-                if self.format < format::PAYMENT_SAFEGUARDS =>
+                if !self.rules.payment_safeguards =>
             {
                 return Err(Refusal::WrongState);
             }
@@ -156,7 +151,7 @@ impl Cell {
         let account = deposit.call.id.account;
         let fits = |sum| self.protections.check_deposit(now, account, sum).is_ok();
         // An account without a limit needs no search.
-        if self.format < format::PAYMENT_SAFEGUARDS || fits(MAX_BALANCE) {
+        if !self.rules.payment_safeguards || fits(MAX_BALANCE) {
             return true;
         }
         let older = self.payments.of_account(account).filter(|other| {
@@ -219,7 +214,7 @@ impl Cell {
     fn observing(&self, now: Stamp, payment: &Payment, seen: &Observation) -> Result<Payment, &'static str> {
         let mut next = payment.observing(now, seen)?;
         // A generic provider may give the checkout only once.
-        if self.format >= format::CHECKOUT_ENDS && seen.provider == Provider::Stripe && seen.checkout.is_none() {
+        if self.rules.checkout_ends && seen.provider == Provider::Stripe && seen.checkout.is_none() {
             next.checkout = None;
         }
         Ok(if self.payments.marks.get(&payment.number) == Some(&Mark::Revised) { payment.clone() } else { next })
@@ -236,7 +231,7 @@ impl Cell {
         let is_finished = match payment.status() {
             PaymentStatus::Captured => seen.facts.completed,
             PaymentStatus::Paid | PaymentStatus::Returned => {
-                self.format >= format::PAID_ONCE && (seen.facts.completed || seen.facts.returned)
+                self.rules.paid_once && (seen.facts.completed || seen.facts.returned)
             }
             _ => false,
         };

@@ -5,7 +5,7 @@ use super::Cell;
 use crate::domain::{
     containers::paging::Paged,
     market::Market,
-    oversight::admin::PayoutKey,
+    oversight::PayoutKey,
     types::{AccountId, MarketId, Minor},
 };
 

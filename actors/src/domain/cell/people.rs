@@ -1,23 +1,22 @@
-//! Registers [people](crate::domain::oversight::person), verifies them, recovers their passwords and erases them.
+//! Registers [people](crate::domain::customers::person), verifies them, recovers their passwords and erases them.
 
-use crate::domain::oversight::login::UserName;
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Message, Verdict},
     containers::paging::ROWS_MAX,
-    format,
-    money::wallet::Wallet,
-    oversight::{
-        admin::Standing,
-        login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, NameKey, PasswordHash},
+    customers::{
+        credentials::{Digest, NameKey, PasswordHash, UserName},
+        login::{Asker, Holder, LoginAction, LoginCommand, LoginKind, LoginOutcome},
         notices::Notice,
         person::{Gate, Gates, Identity, NAMESAKES_MAX, Person, PersonAction, RECOVERY_MS, Recovery, Registration},
         protection::{LimitKey, LimitKind, ProtectionChange},
+        restrictions::Standing,
     },
-    records::{LoginKind, Record},
+    records::Record,
     types::{AccountId, Minor, Refusal},
+    wallet::Wallet,
 };
 
 impl Cell {
@@ -28,7 +27,7 @@ impl Cell {
         asker: &Asker,
         action: PersonAction,
     ) -> Result<Verdict, Refusal> {
-        let (Holder::Account(account), true) = (holder, self.format >= action.format()) else {
+        let (Holder::Account(account), true) = (holder, action.is_allowed(self.rules)) else {
             return Err(Refusal::WrongState);
         };
         let now = ctx.stamp;
@@ -107,7 +106,7 @@ impl Cell {
         self.logins.apply(ctx.stamp, LoginCommand { holder: Holder::Account(account), asker: Asker::Node, action });
         let person = Person { details: Some(details), accepted: Some((ctx.stamp, terms)), ..person };
         self.admin.people.accounts.insert(account, person);
-        if self.format >= format::CUSTOMER_SAFEGUARDS {
+        if self.rules.customer_safeguards {
             self.admin.people.care.unlinked.insert(account, ());
         }
         limit.into_iter().try_for_each(|limit| self.protect(ctx, account, limit).map(drop)).map(Some)
@@ -134,7 +133,7 @@ impl Cell {
             person.recovery.take_if(|given| (given.code, given.password) == (code, present) && now < given.expires)?;
             self.logins.replace_password(Holder::Account(account), new);
             self.hold_withdrawals(now, Holder::Account(account));
-            if self.format >= format::CUSTOMER_SAFEGUARDS {
+            if self.rules.customer_safeguards {
                 self.admin.people.care.keys.get_or_default(account).awaits_login = true;
             }
             self.notify(now, account, Notice::Password);
@@ -194,7 +193,7 @@ impl Cell {
         let closed = &mut self.admin.people.closed;
         if standing != Standing::Closed {
             closed.remove(&account);
-        } else if self.format >= format::PEOPLE && closed.get(&account).is_none() {
+        } else if self.rules.people && closed.get(&account).is_none() {
             closed.insert(account, now);
         }
     }

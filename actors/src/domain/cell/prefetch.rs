@@ -7,9 +7,10 @@ use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 
 use super::{Cell, MarketSlot};
 use crate::domain::{
-    command::{Action, Command, Instruction, Message},
+    command::{Command, Message},
     containers::prefetch,
     market,
+    ordering::instruction::{Action, Instruction},
     retries::references::Key,
     types::{AccountId, OrderRequest},
 };

@@ -1,12 +1,14 @@
-//! Shows what a [correction](super::corrections) would do now.
+//! Shows what a [correction](crate::domain::cell::corrections) would do now.
 
 use std::collections::BTreeSet;
 
 use super::{Cell, corrections::Checked};
 use crate::domain::{
-    oversight::corrections::{Aftermath, Correction, Debt, Impact, PREVIEWED_MAX, Preview, SpanLegs, VoidedTicket},
-    sportsbook::tickets::LiveTicket,
+    corrections::{Aftermath, Correction, PREVIEWED_MAX},
+    reads::corrections::{Impact, Preview},
+    sportsbook::{SpanLegs, VoidedTicket, tickets::LiveTicket},
     types::{AccountId, Minor, Refusal},
+    wallet::debts::Debt,
 };
 
 impl Cell {

@@ -1,18 +1,20 @@
-//! Applies [player protection](crate::domain::oversight::protection) to the cell's wallets and orders.
+//! Applies [player protection](crate::domain::customers::protection) to the cell's wallets and orders.
 
 use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::{CreditKind, CreditLine, Message, Verdict},
-    format,
-    money::wallet::Wallet,
-    oversight::{
+    command::{Message, Verdict},
+    customers::{
         person::Gate,
         protection::{ProtectionChange, ProtectionEvent, ProtectionView},
     },
     records::Record,
     types::{AccountId, MarketId, Minor, Refusal},
+    wallet::{
+        Wallet,
+        transfers::{CreditKind, CreditLine},
+    },
 };
 
 impl Cell {
@@ -22,7 +24,7 @@ impl Cell {
         account: AccountId,
         change: ProtectionChange,
     ) -> Result<Verdict, Refusal> {
-        if self.format < format::PROTECTION {
+        if !self.rules.protection {
             return Err(Refusal::WrongState);
         }
         self.wallets.get(account).ok_or(Refusal::UnknownAccount)?;
@@ -52,7 +54,7 @@ impl Cell {
 
     /// Applies [`Message::Barred`]. An older snapshot format could not store it.
     pub(super) fn learn_bar(&mut self, account: AccountId, until: Stamp) {
-        if self.format >= format::PROTECTION {
+        if self.rules.protection {
             self.protections.bar(account, until);
         }
     }
@@ -84,7 +86,7 @@ impl Cell {
         self.protections.count_result(now, line.account, stake, -winnings);
         let rest_ms = u64::from(self.admin.payout_rest_s()) * 1_000;
         // A wrong result can also return a stake that the true one would take.
-        let resting = if self.format >= format::PAYMENT_SAFEGUARDS { line.amount } else { winnings };
+        let resting = if self.rules.payment_safeguards { line.amount } else { winnings };
         if rest_ms > 0 && resting.is_positive() {
             self.admin.restrictions(line.account).rest(now, rest_ms, resting);
         }

@@ -13,17 +13,11 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    format,
-    oversight::{
-        admin::{HOME, Policy, Safeguards, StaffId},
-        login::Holder,
-        person::Identity,
-    },
-    retries::{
-        content::ANY_CONTENT,
-        references::{Key, Known, Stored},
-    },
-    types::{AccountId, MarketId, MarketStatus, Minor, Reference},
+    customers::{login::Holder, person::Identity},
+    past::format,
+    retries::references::{Key, Known, Stored},
+    staff::{Policy, Safeguards},
+    types::{AccountId, HOME, MarketId, MarketStatus, Minor, Reference, StaffId, content::ANY_CONTENT},
 };
 
 /// The margins by which numbers jump beyond the newest that the backup has, for what was never shipped. Order and ticket
@@ -92,7 +86,7 @@ impl Cell {
     fn recover_admin(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
         self.expire_approvals(ctx.stamp);
         let mut later = latest.unwrap_or(self).admin.clone();
-        if latest.is_some_and(|cell| cell.format < format::BOUNDED_ACTS) {
+        if latest.is_some_and(|cell| !cell.rules.bounded_acts) {
             later.grant_odds();
         }
         if later.policy.four_eyes || later.safeguards.binds_staff || later.approvals.count() > 0 {

@@ -7,9 +7,11 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    format,
-    ordering::deadlines::Deadline,
-    retries::references::{References, Refused, Stored},
+    deadlines::Deadline,
+    retries::{
+        references::{References, Stored},
+        refusals::Refused,
+    },
     types::{AccountId, MarketId},
 };
 
@@ -56,7 +58,7 @@ impl Cell {
     /// must not change.
     pub(super) fn bounded_verdicts(&mut self, market: Option<MarketId>) -> Option<&mut References> {
         match market {
-            _ if self.format < format::BOUNDED_REFUSALS => None,
+            _ if !self.rules.bounded_refusals => None,
             Some(market) => self
                 .markets
                 .get_mut(&market)

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Command,
-    format,
     market::Market,
     types::{MarketId, MarketResult, MarketStatus, Refusal, RunnerId},
 };
@@ -62,14 +61,14 @@ impl Cell {
             );
             known.extend((has_winners && winners_tell(earlier, new)).then_some(News::Result));
         }
-        if !known.is_empty() && self.format >= format::KNOWN_OUTCOMES {
+        if !known.is_empty() && self.rules.known_outcomes {
             known.dedup();
             Arc::make_mut(&mut self.news).insert(id, known);
         }
     }
 
     fn related(&self, id: MarketId, is_told: impl Fn(&Market, &Market) -> bool) -> impl Iterator<Item = MarketId> {
-        let own = self.market(id).filter(|_| self.format >= format::KNOWN_OUTCOMES);
+        let own = self.market(id).filter(|_| self.rules.known_outcomes);
         let others = own.and_then(|own| self.head.events.get(&own.definition().event)).into_iter().flatten();
         let others = others.filter(move |other| **other != id).filter_map(|other| self.market(*other));
         let unsettled = others.filter(|other| other.status() != MarketStatus::Closed);

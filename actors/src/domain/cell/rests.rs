@@ -10,14 +10,11 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    command::{Command, Verdict},
+    command::{Approval, Command, Verdict},
+    deadlines::Deadline,
+    lifecycle::{PendingResult, WrongResult},
     market::{Market, leave_out},
-    ordering::deadlines::Deadline,
-    oversight::{
-        admin::{Actor, Approval},
-        results::{PendingResult, WrongResult},
-    },
-    types::{MarketId, MarketResult, Refusal, RunnerId},
+    types::{Actor, MarketId, MarketResult, Refusal, RunnerId},
 };
 
 /// All rests tick on the whole second, so that they share their log entries.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
-    format,
     market::Market,
     matches::{MatchAction, MatchCall, Scoreboard, Scored},
     retries::references::{Key, Known, Stored},
@@ -184,7 +183,7 @@ impl Cell {
             if is_suspended && is_news {
                 self.transition(ctx, id, Market::cancel_lapsing).expect("the market exists");
             }
-            if is_news && self.format >= format::CONSISTENT_PRICES {
+            if is_news && self.rules.consistent_prices {
                 self.end_prices(id);
             }
             self.rule_out(ctx, id);

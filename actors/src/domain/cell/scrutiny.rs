@@ -6,18 +6,18 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, accounts::check_amount, acts::payment_of};
 use crate::domain::{
-    command::Command,
-    format,
+    command::{AdminCommand, Command},
+    customers::{
+        person::Identity,
+        protection::ProtectionChange::{Exclude, TimeOut},
+        restrictions::Direction,
+    },
     listing::{catalogue::MarketUpdate, events::Event},
     market::Market,
     matches::{MatchAction, MatchCall},
-    oversight::{
-        admin::{Actor, AdminCommand, Allowance, Direction, Movement, Policy, Role, StaffId, add_capped},
-        person::Identity,
-        protection::ProtectionChange::{Exclude, TimeOut},
-    },
     sportsbook::{BookCommand, Offer},
-    types::{AccountId, EventId, MarketId, MarketStatus, Minor},
+    staff::{Allowance, Movement, Policy, add_capped},
+    types::{AccountId, Actor, EventId, MarketId, MarketStatus, Minor, Role, StaffId},
 };
 
 /// When a command needs a second person.
@@ -63,7 +63,7 @@ impl Cell {
     /// Some rules do not bind the operator's token, which can bet for any account.
     fn supervised_staff(&self, actor: Actor) -> Option<StaffId> {
         let Actor::Staff(staff) = actor else { return None };
-        (self.format >= format::OVERSIGHT_SAFEGUARDS).then_some(staff)
+        (self.rules.oversight_safeguards).then_some(staff)
     }
 
     /// `None` if the policy lets the command run in any case. One that is certain to be refused takes no approver's time.
@@ -74,7 +74,7 @@ impl Cell {
             return None;
         }
         let is_staff = self.supervised_staff(actor).is_some();
-        let is_bounded = is_staff && self.format >= format::BOUNDED_ACTS;
+        let is_bounded = is_staff && self.rules.bounded_acts;
         let exposing =
             |id: &MarketId, exposes: &dyn Fn(&Market) -> bool| self.exposing(&[*id], exposes).filter(|_| is_bounded);
         match command {
@@ -196,8 +196,7 @@ impl Cell {
     /// The most that a result can move.
     pub(super) fn amount_at_stake(&self, id: MarketId) -> Option<Minor> {
         let market = self.market(id)?;
-        let bets =
-            if self.format >= format::OVERSIGHT_SAFEGUARDS { market.at_stake() } else { market.summary().matched };
+        let bets = if self.rules.oversight_safeguards { market.at_stake() } else { market.summary().matched };
         Some(bets + self.ticket_risk_peak(id) + self.ticket_stakes.get(&id).copied().unwrap_or_default())
     }
 
@@ -224,7 +223,7 @@ impl Cell {
 
     pub(super) fn note_revealed(&mut self, mut markets: Vec<MarketId>) {
         markets.retain(|id| self.market(*id).is_some_and(|market| market.result().is_none()));
-        if self.format >= format::BOUNDED_ACTS && !markets.is_empty() {
+        if self.rules.bounded_acts && !markets.is_empty() {
             Arc::make_mut(&mut self.revealed).extend(markets);
         }
     }

@@ -4,21 +4,19 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use stakehold_raft::machine::Stamp;
 
-use super::{
-    Cell,
-    apply_context::ApplyContext,
-    heartbeat::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
-};
+use super::{Cell, MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS, apply_context::ApplyContext};
 use crate::domain::{
+    acts::{ActOutcome, Deed},
     command::Verdict,
-    format,
-    market::Market,
-    ordering::deadlines::Deadline,
-    oversight::{
-        admin::{ActOutcome, Actor, Deed, Role, Roles, SERVICE_KEYS_MAX, ServiceKey, Staff, StaffId},
-        login::{Asker, Digest, Grant, Holder, KeyKind, LoginAction, LoginCommand, UserName},
+    customers::{
+        credentials::{Digest, UserName},
+        keys::{Grant, KeyKind},
+        login::{Asker, Holder, LoginAction, LoginCommand},
     },
-    types::{EventId, MarketStatus, Refusal},
+    deadlines::Deadline,
+    market::Market,
+    staff::{ServiceKey, Staff},
+    types::{Actor, EventId, MarketStatus, Refusal, Role, Roles, SERVICE_KEYS_MAX, StaffId},
 };
 
 impl Cell {
@@ -100,7 +98,7 @@ impl Cell {
     /// 0 disarms it.
     fn arm_feed(&mut self, now: Stamp, key: StaffId, timeout_ms: u64) {
         self.admin.feed_timeouts.remove(&key);
-        if timeout_ms != 0 && self.format >= format::KNOWN_OUTCOMES {
+        if timeout_ms != 0 && self.rules.known_outcomes {
             self.admin.feed_timeouts.insert(key, timeout_ms);
         }
         let heartbeats = Arc::make_mut(&mut self.admin.heartbeats);

@@ -10,15 +10,12 @@ use super::{
     lifecycle::Call,
 };
 use crate::domain::{
-    command::{CollectKind, CreditKind, Effect, Verdict},
-    format,
+    command::{Effect, Verdict},
+    deadlines::Deadline,
     market::{Changes, Market},
-    ordering::deadlines::Deadline,
-    retries::{
-        content::content,
-        references::{Key, Known, Stored},
-    },
-    types::{MarketId, MarketResult, Reference, Refusal, WinFraction},
+    retries::references::{Key, Known, Stored},
+    types::{MarketId, MarketResult, Reference, Refusal, WinFraction, content::content},
+    wallet::transfers::{CollectKind, CreditKind},
 };
 
 /// Accounts paid per step, about a millisecond of work.
@@ -80,7 +77,7 @@ impl Cell {
     ) -> u64 {
         let is_reused = |content: &u64| self.lookup_call(Key::operator(reference), *content) == Known::Reused;
         let own = content(result);
-        let market = self.market(id).filter(|_| self.format >= format::RESULTS_REST && is_reused(&own));
+        let market = self.market(id).filter(|_| self.rules.results_rest && is_reused(&own));
         let (Some(market), MarketResult::Fractions(mut fractions)) = (market, result.clone()) else { return own };
         let mut removed = Vec::from_iter(market.state().removed_at);
         removed.sort_by_key(|(_, at)| Reverse(*at));
@@ -118,7 +115,7 @@ impl Cell {
     /// The earliest time for the next step of a long job. A deadline at the current stamp would fire before each of an
     /// entry's hundreds of items, so the whole job would run in one apply and stall the node.
     pub(super) fn next_step(&self, ctx: &ApplyContext<'_>) -> Stamp {
-        let later = self.format >= format::ONE_STEP_AN_ENTRY;
+        let later = self.rules.one_step_an_entry;
         ctx.stamp.saturating_add(Stamp::from(later))
     }
 
@@ -130,7 +127,7 @@ impl Cell {
             _ => TransferKinds { credit: CreditKind::Correction, collect: CollectKind::Correction },
         };
         let step = self.head.accounts_per_step as usize;
-        if kinds.credit == CreditKind::Settlement && self.format >= format::PLAYED_STAKES {
+        if kinds.credit == CreditKind::Settlement && self.rules.played_stakes {
             self.on_market(ctx, id, TRADING, |market, changes| market.release_unstaked(step, changes));
         }
         let finished = self.on_market(ctx, id, kinds, |market, changes| market.settlement_step(step, changes));

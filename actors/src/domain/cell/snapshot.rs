@@ -49,7 +49,12 @@
 use std::{iter, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_raft::{history::History, limit, machine::Chunks, plain, plain::ReadError};
+use stakehold_raft::{
+    history::History,
+    limit,
+    machine::Chunks,
+    plain::{self, ReadError},
+};
 
 use super::{
     Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, filing::FilingState, journal::Recorder,
@@ -58,14 +63,18 @@ use super::{
 use crate::domain::{
     archive::filed_details::DetailTree,
     containers::buckets::Buckets,
-    format,
+    customers::{logins::Logins, person::Care, protection::Protections},
+    ledger::log::LedgerLog,
     market::{Changes, Market},
-    money::{payments::Payments, wallet::Wallets},
-    ordering::funding::Funding,
-    oversight::{admin::AdminState, ledger_log::LedgerLog, login::Logins, person::Care, protection::Protections},
+    markets::funding::Funding,
+    oversight::AdminState,
+    past::format,
+    payments::Payments,
     retries::references::References,
+    rules::Rules,
     sportsbook::state::Sportsbook,
     types::MarketId,
+    wallet::Wallets,
 };
 
 /// Version byte of a cell in the first format, which the oldest release can read.
@@ -94,7 +103,7 @@ fn split_chunk(bytes: Vec<u8>) -> Vec<Vec<u8>> {
 
 impl Cell {
     pub(super) fn chunks(&self) -> Chunks<'_> {
-        let format = self.format;
+        let (format, rules) = (self.format, self.rules);
         let head = iter::once_with(move || {
             if format == format::FIRST {
                 bytes(&(VERSION_PLAIN, &self.head))
@@ -103,54 +112,52 @@ impl Cell {
             }
         });
         let count = iter::once_with(move || bytes(&(self.markets.len() as u64)));
-        let (by_market, is_filed) = (format >= format::ANSWERS_BY_MARKET, format >= format::ORDERS_ARE_FILED);
+        let (by_market, is_filed) = (rules.answers_by_market, rules.orders_are_filed);
         let markets = self.markets.iter().flat_map(move |slot| {
             let market = bytes(&(slot.market.id(), &*slot.market, &*slot.funding));
-            let supplement =
-                (format >= format::MARKET_SAFEGUARDS).then(|| slot.market.write_supplement(format, Vec::new()));
+            let supplement = (rules.market_safeguards).then(|| slot.market.write_safeguards(rules, Vec::new()));
             let verdicts = by_market.then(|| slot.verdicts.chunks()).into_iter().flatten();
             let archive = is_filed.then(|| bytes(&slot.archive));
-            let extension = (format >= format::MARKET_OPTIONS)
+            let extension = (rules.market_options)
                 .then(|| bytes(&(slot.market.non_runners(), &slot.verdicts.refusals, &*slot.self_cancelled)));
             iter::once(market)
                 .chain(supplement)
                 .chain(verdicts)
                 .chain(archive)
                 .chain(extension)
-                .chain(self.has_catalogue().then(|| details_bytes(slot, format)))
+                .chain(self.has_catalogue().then(|| details_bytes(slot, rules)))
         });
-        let everywhere = format >= format::CANCELS_EVERYWHERE;
+        let everywhere = rules.cancels_everywhere;
         let cancels = everywhere.then(|| self.cancels.chunks()).into_iter().flatten();
-        let filed = (format >= format::STATEMENTS_ARE_FILED)
+        let filed = (rules.statements_are_filed)
             .then(|| self.filed.chunks().chain(iter::once_with(move || bytes(&self.history))));
         let wallets = self.wallets.chunks().chain(cancels).chain(filed.into_iter().flatten());
         let parts = head.chain(wallets).chain(self.verdict_chunks(by_market)).chain(count).chain(markets);
-        let interruptions = (format >= format::DATES_INTERRUPTIONS).then_some(&*self.interruptions);
-        let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.verdicts.calls.refusals);
+        let interruptions = (rules.dates_interruptions).then_some(&*self.interruptions);
+        let refusals = (rules.bounded_refusals).then_some(&self.verdicts.calls.refusals);
         let tail = interruptions.into_iter().map(bytes).chain(refusals.into_iter().map(bytes));
         let tail = tail.chain(self.has_journal().then_some(&self.recorder.journal).into_iter().map(bytes));
         let catalogue = self.has_catalogue().then(|| {
             self.events.chunks().chain(self.results.chunks()).chain(iter::once_with(|| bytes(&*self.locator)))
         });
         let tail = tail.chain(catalogue.into_iter().flatten());
-        let products = (format >= format::BETTING_PRODUCTS)
-            .then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
+        let products =
+            (rules.betting_products).then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
         let tail = tail.chain(products.into_iter().flatten());
-        let tail = tail.chain((format >= format::LOGINS).then(|| self.optional_chunks()).into_iter().flatten());
+        let tail = tail.chain((rules.logins).then(|| self.optional_chunks()).into_iter().flatten());
         let tail = tail.chain(self.has_unpaid_withdrawals().map(|has_any| bytes(&has_any)));
-        let tail =
-            tail.chain((format >= format::STAFF_SAFEGUARDS).then(|| self.safeguard_chunks()).into_iter().flatten());
+        let tail = tail.chain((rules.staff_safeguards).then(|| self.safeguard_chunks()).into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
     fn optional_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let logins = (!self.logins.is_empty()).then(|| self.logins.chunks());
-        let admin = (!self.admin.is_empty()).then(|| self.admin.chunks(self.format));
+        let admin = (!self.admin.is_empty()).then(|| self.admin.chunks(self.rules));
         let log = (self.ledger_log != LedgerLog::default()).then(|| bytes(&self.ledger_log));
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
-        let payments = (!self.payments.is_empty()).then(|| self.payments.chunks(self.format));
-        let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks(self.format));
+        let payments = (!self.payments.is_empty()).then(|| self.payments.chunks(self.rules));
+        let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks(self.rules));
         let matches = (self.matches.count() > 0).then(|| self.matches.chunks());
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
@@ -217,6 +224,7 @@ impl Cell {
         if format > self.max_format {
             return Err(too_new(format, self.max_format));
         }
+        let rules = format::rules(format);
         let head: Head = take(rest, "head")?;
         if (head.id, head.cells) != (self.head.id, self.head.cells) {
             return Err(format!(
@@ -228,12 +236,12 @@ impl Cell {
             ));
         }
         let mut wallets = Wallets::read(rest).map_err(|e| format!("the snapshot's wallets are unreadable: {e}"))?;
-        let cancels = if format >= format::CANCELS_EVERYWHERE {
+        let cancels = if rules.cancels_everywhere {
             Buckets::read(rest).map_err(|e| format!("the snapshot's cancels are unreadable: {e}"))?
         } else {
             Buckets::default()
         };
-        let (filed, history) = if format >= format::STATEMENTS_ARE_FILED {
+        let (filed, history) = if rules.statements_are_filed {
             let filed =
                 Buckets::read(rest).map_err(|e| format!("where the snapshot's statements are is unreadable: {e}"))?;
             let mut history: History = take(rest, "history")?;
@@ -242,7 +250,7 @@ impl Cell {
         } else {
             (Buckets::default(), History::default())
         };
-        let by_market = format >= format::ANSWERS_BY_MARKET;
+        let by_market = rules.answers_by_market;
         let mut verdicts = if by_market {
             let calls = verdicts_or_error(References::read(rest))?;
             Verdicts { calls, unassigned: verdicts_or_error(References::read(rest))? }
@@ -253,20 +261,20 @@ impl Cell {
         let mut markets = Markets::default();
         for _ in 0..count {
             let (id, mut market, funding): (MarketId, Market, Funding) = take(rest, "markets")?;
-            if format >= format::MARKET_SAFEGUARDS {
-                take_supplement(rest, format, &mut market)?;
+            if rules.market_safeguards {
+                take_supplement(rest, rules, &mut market)?;
             }
             let mut verdicts =
                 if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
-            let mut archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
+            let mut archive = if rules.orders_are_filed { take(rest, "past")? } else { ArchiveState::None };
             let mut self_cancelled = Arc::default();
-            if format >= format::MARKET_OPTIONS {
+            if rules.market_options {
                 market.set_non_runners(take(rest, "non-runner policy")?);
                 verdicts.refusals = take(rest, "refusals")?;
                 self_cancelled = Arc::new(take(rest, "self-cancels")?);
             }
-            let (details, filing) = if format >= format::CATALOGUE {
-                take_details(rest, format, &mut market, &mut archive)?
+            let (details, filing) = if rules.catalogue {
+                take_details(rest, rules, &mut market, &mut archive)?
             } else {
                 Default::default()
             };
@@ -277,48 +285,49 @@ impl Cell {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
         }
-        let is_dated = format >= format::DATES_INTERRUPTIONS;
+        let is_dated = rules.dates_interruptions;
         let interruptions = if is_dated { Arc::new(take(rest, "interruptions")?) } else { Arc::default() };
-        if format >= format::BOUNDED_REFUSALS {
+        if rules.bounded_refusals {
             verdicts.calls.refusals = take(rest, "refusals")?;
         }
         let mut recorder = Recorder { volume_bytes: self.recorder.volume_bytes, ..Recorder::default() };
-        if format >= format::JOURNAL {
+        if rules.journal {
             recorder.journal = take(rest, "journal")?;
             recorder.journal.take_over(&self.recorder.journal);
         }
         let (mut events, mut results, mut locator) = Default::default();
-        if format >= format::CATALOGUE {
+        if rules.catalogue {
             events = Buckets::read(rest).map_err(|e| format!("the snapshot's events are unreadable: {e}"))?;
             results = Buckets::read(rest).map_err(|e| format!("the snapshot's results are unreadable: {e}"))?;
             locator = Arc::new(take(rest, "order locator")?);
         }
         let (mut expiries, mut cross) = Default::default();
-        if format >= format::BETTING_PRODUCTS {
+        if rules.betting_products {
             expiries = Buckets::read(rest).map_err(|e| format!("the snapshot's heartbeats are unreadable: {e}"))?;
             cross = take(rest, "income from cross-matching")?;
         }
-        let flags: u8 = if format >= format::LOGINS { take(rest, "flags")? } else { 0 };
+        let flags: u8 = if rules.logins { take(rest, "flags")? } else { 0 };
         let logins = if flags & HAS_LOGINS > 0 { Logins::read(rest) } else { Ok(Logins::default()) };
         let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
-        let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest, format) } else { Ok(AdminState::default()) };
+        let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest, rules) } else { Ok(AdminState::default()) };
         let admin = admin.map_err(|e| format!("the snapshot's administration is unreadable: {e}"))?;
         let ledger_log = if flags & HAS_LOG > 0 { take(rest, "ledger log")? } else { LedgerLog::default() };
         let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };
         let protections = protections.map_err(|e| format!("the snapshot's limits are unreadable: {e}"))?;
         let cases = if flags & HAS_CASES > 0 { Arc::new(take(rest, "cases")?) } else { Arc::default() };
         let sportsbook =
-            if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest, format) } else { Ok(Sportsbook::default()) };
+            if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest, rules) } else { Ok(Sportsbook::default()) };
         let sportsbook = sportsbook.map_err(|e| format!("the snapshot's sportsbook is unreadable: {e}"))?;
         sportsbook.count_stakes(&mut wallets);
-        let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest, format) } else { Ok(Payments::default()) };
+        let payments = if flags & HAS_PAYMENTS > 0 { Payments::read(rest, rules) } else { Ok(Payments::default()) };
         let payments = payments.map_err(|e| format!("the snapshot's payments are unreadable: {e}"))?;
         let matches = if flags & HAS_MATCHES > 0 { Buckets::read(rest) } else { Ok(Buckets::default()) };
         let matches = matches.map_err(|e| format!("the snapshot's matches are unreadable: {e}"))?;
-        let has_unpaid_withdrawals = format >= format::UNPAID_WITHDRAWALS && take(rest, "unpaid withdrawals")?;
+        let has_unpaid_withdrawals = rules.unpaid_withdrawals && take(rest, "unpaid withdrawals")?;
         let (max_format, quiet, filing) = (self.max_format, self.quiet, self.filing);
         let mut cell = Cell {
             format,
+            rules,
             max_format,
             quiet,
             head,
@@ -355,42 +364,42 @@ impl Cell {
             changes: Changes::default(),
             postings: Vec::new(),
         };
-        if format >= format::STAFF_SAFEGUARDS {
+        if rules.staff_safeguards {
             cell.read_safeguards(rest)?;
         }
         if rest.is_empty() { Ok(cell) } else { Err(format!("the snapshot has {} bytes too many", rest.len())) }
     }
 }
 
-fn details_bytes(slot: &MarketSlot, format: u16) -> Vec<u8> {
-    let written = bytes(&(slot.market.saved_extension(), &slot.details, &slot.filing));
+fn details_bytes(slot: &MarketSlot, rules: &Rules) -> Vec<u8> {
+    let written = plain::write(&(&slot.details, &slot.filing), slot.market.write_details(Vec::new()));
     match &slot.archive {
-        ArchiveState::Filing(market, ..) if format >= format::CORRECTIONS => {
-            plain::write(&market.saved_extension(), market.write_supplement(format, written))
+        ArchiveState::Filing(market, ..) if rules.corrections => {
+            market.write_details(market.write_safeguards(rules, written))
         }
-        ArchiveState::Filing(market, ..) => plain::write(&market.saved_extension(), written),
+        ArchiveState::Filing(market, ..) => market.write_details(written),
         _ => written,
     }
 }
 
-fn take_supplement(bytes: &mut &[u8], format: u16, market: &mut Market) -> Result<(), String> {
-    market.read_supplement(format, bytes).map_err(|e| format!("the snapshot's market supplement cannot be read: {e}"))
+fn take_supplement(bytes: &mut &[u8], rules: &Rules, market: &mut Market) -> Result<(), String> {
+    market.read_safeguards(rules, bytes).map_err(|e| format!("the snapshot's market supplement cannot be read: {e}"))
 }
 
 fn take_details(
     bytes: &mut &[u8],
-    format: u16,
+    rules: &Rules,
     market: &mut Market,
     archive: &mut ArchiveState,
 ) -> Result<(DetailTree, FilingState), String> {
-    market.restore_extension(take(bytes, "market extension")?);
+    market.read_details(bytes).map_err(|e| e.to_string())?;
     let details = take(bytes, "detail tree")?;
     let filing = take(bytes, "filing state")?;
     if let ArchiveState::Filing(market, ..) = archive {
-        if format >= format::CORRECTIONS {
-            take_supplement(bytes, format, Arc::make_mut(market))?;
+        if rules.corrections {
+            take_supplement(bytes, rules, Arc::make_mut(market))?;
         }
-        Arc::make_mut(market).restore_extension(take(bytes, "market extension")?);
+        Arc::make_mut(market).read_details(bytes).map_err(|e| e.to_string())?;
     }
     Ok((details, filing))
 }

@@ -7,13 +7,13 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    money::payments::{Facts, Mark, Payment, PaymentStatus, StaffStep},
-    oversight::{admin::Actor, cases::Rule},
-    retries::{
+    customers::cases::Rule,
+    payments::{Facts, Mark, Payment, PaymentStatus, StaffStep},
+    retries::references::{Key, Known, Stored},
+    types::{
+        Actor, Refusal,
         content::{ANY_CONTENT, content},
-        references::{Key, Known, Stored},
     },
-    types::Refusal,
 };
 
 impl Cell {

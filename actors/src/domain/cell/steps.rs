@@ -7,14 +7,13 @@ use stakehold_raft::reached;
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
-    format::BOUNDED_WORK,
-    ordering::deadlines::{Deadline, STEP_PAUSE_MS},
+    deadlines::{Deadline, STEP_PAUSE_MS},
     types::Refusal,
 };
 
 impl Cell {
     pub(super) fn schedule_step(&mut self, ctx: &ApplyContext<'_>, step: Deadline) {
-        if self.format < BOUNDED_WORK {
+        if !self.rules.bounded_work {
             self.head.deadlines.set(self.next_step(ctx), step);
         } else if self.head.deadlines.steps().all(|(_, pending)| pending != step) {
             self.head.deadlines.set(ctx.stamp.saturating_add(STEP_PAUSE_MS), step);
@@ -23,12 +22,12 @@ impl Cell {
 
     /// Whether [`Command::Step`](crate::domain::command::Command::Step) would do anything.
     pub fn has_steps(&self) -> bool {
-        self.format >= BOUNDED_WORK && self.head.deadlines.steps().next().is_some()
+        self.rules.bounded_work && self.head.deadlines.steps().next().is_some()
     }
 
     /// Takes the step that is due first. Filing comes last, because no customer waits for it.
     pub(super) fn step_early(&mut self, ctx: &mut ApplyContext<'_>) -> Result<Verdict, Refusal> {
-        if self.format < BOUNDED_WORK {
+        if !self.rules.bounded_work {
             return Err(Refusal::WrongState);
         }
         let is_filing = |step| matches!(step, Deadline::Filing(_) | Deadline::FilingStep);

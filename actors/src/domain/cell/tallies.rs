@@ -7,10 +7,8 @@ use stakehold_raft::machine::Stamp;
 use super::{Cell, apply_context::ApplyContext, scrutiny::Scrutiny};
 use crate::domain::{
     command::{Command, Oversight},
-    format,
-    oversight::admin::{Actor, Allowance, Claim, HOME, Movement, Policy, Safeguards},
-    retries::content::content,
-    types::Minor,
+    staff::{Allowance, Claim, Movement, Policy, Safeguards},
+    types::{Actor, HOME, Minor, content::content},
 };
 
 impl Cell {
@@ -34,7 +32,7 @@ impl Cell {
     }
 
     pub(super) fn claim_for(&self, actor: Actor, scrutiny: Scrutiny, command: &Command) -> Option<Claim> {
-        let (Actor::Staff(staff), format::STAFF_SAFEGUARDS..) = (actor, self.format) else { return None };
+        let (Actor::Staff(staff), true) = (actor, self.rules.staff_safeguards) else { return None };
         let (movement, amount) = scrutiny.movement()?;
         Some(Claim { staff, cell: self.head.id, act: content(command), movement, amount })
     }

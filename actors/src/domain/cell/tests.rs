@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::domain::{
-    command::{Admission, AuditPart, Fund, Funded, Instruction, WhichOrder},
-    money::ledger::Account,
+    ledger::{Account, audit::AuditPart},
+    ordering::instruction::{Admission, Fund, Funded, Instruction, WhichOrder},
     types::{MarketDefinition, MarketResult, Minor, OrderRequest, Persistence, Reference, RunnerId, Side, WinFraction},
 };
 

@@ -6,15 +6,14 @@ use std::collections::BTreeSet;
 
 use super::{Cell, accounts::withdrawal_content};
 use crate::domain::{
-    format,
     retries::references::{Key, Known, Stored},
     types::{AccountId, Minor, Reference, Refusal},
 };
 
 impl Cell {
-    /// `None` before [`format::UNPAID_WITHDRAWALS`].
+    /// `None` before [`unpaid_withdrawals`](crate::domain::rules::Rules::unpaid_withdrawals).
     pub fn has_unpaid_withdrawals(&self) -> Option<bool> {
-        (self.format >= format::UNPAID_WITHDRAWALS).then_some(self.has_unpaid_withdrawals)
+        (self.rules.unpaid_withdrawals).then_some(self.has_unpaid_withdrawals)
     }
 
     /// The stored verdict of an instant withdrawal, if it has one.

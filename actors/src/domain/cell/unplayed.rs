@@ -3,14 +3,13 @@
 
 use super::Cell;
 use crate::domain::{
-    format,
-    money::payments::Flow,
+    payments::Flow,
     types::{AccountId, Minor},
 };
 
 impl Cell {
     pub(super) fn add_unplayed(&mut self, account: AccountId, amount: Minor) {
-        if self.format >= format::PAYMENT_SAFEGUARDS {
+        if self.rules.payment_safeguards {
             self.payments.set_unplayed(account, self.payments.unplayed(account) + amount);
         }
     }

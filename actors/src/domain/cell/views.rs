@@ -5,14 +5,21 @@ use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
-    archive::{filed_details::Selection, statement::Page},
-    command::{Action, Admission, Instruction},
     market::Market,
-    money::wallet::Wallet,
-    ordering::interruptions::Interruption,
-    reads::views::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
+    markets::interruptions::Interruption,
+    ordering::instruction::{Action, Admission, Instruction},
+    reads::{
+        bet_result::Selection,
+        views::{MarketSummary, MarketView, OrdersPage},
+    },
     retries::references::Key,
+    trading::depth::BookView,
     types::{AccountId, EventId, MarketId, Minor, OrderId, OrderView, Refusal},
+    wallet::{
+        Wallet,
+        statement::Page,
+        views::{AccountSummary, AccountView, StatementLine},
+    },
 };
 
 /// What an instruction needs next.
@@ -140,9 +147,7 @@ impl Cell {
 
     /// Like [`Cell::admission`], for a retried order that first arrived at `came`, within the last minute. If an epoch
     /// has advanced since then, the result has a stale one, so the order will be refused. Cells track this from
-    /// [`DATES_INTERRUPTIONS`] on.
-    ///
-    /// [`DATES_INTERRUPTIONS`]: crate::domain::format::DATES_INTERRUPTIONS
+    /// [`dates_interruptions`](crate::domain::rules::Rules::dates_interruptions) on.
     pub(crate) fn admission_as_of(
         &self,
         came: Stamp,
@@ -187,7 +192,7 @@ impl Cell {
         if self.check_terms(&slot.market, instruction).and(slot.market.check_delay_rules(instruction)).is_err() {
             return Needed::Funds(Minor::ZERO);
         }
-        if let Some(short) = slot.market.shortfall_before_plan(instruction, Minor::ZERO, self.format) {
+        if let Some(short) = slot.market.shortfall_before_plan(instruction, Minor::ZERO, self.rules) {
             return Needed::Funds(short);
         }
         let exposure = match instruction.action() {

@@ -8,10 +8,13 @@ use std::{collections::BTreeMap, mem, sync::Arc};
 
 use serde::{Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
 use smallvec::SmallVec;
-use stakehold_raft::plain::ReadError;
-use stakehold_raft::{limit, plain};
+use stakehold_raft::{
+    limit,
+    plain::{self, ReadError},
+};
 
 use super::prefetch;
+use crate::domain::types::{AccountId, EventId, MarketId, TicketId};
 
 /// With 64,000 entries a bucket holds about 64, which keeps searches and copies short.
 const BUCKETS: usize = 1_024;
@@ -25,6 +28,31 @@ const EMPTY: u8 = 0;
 /// A key that selects its bucket. The result is taken modulo the number of buckets.
 pub trait Keyed: Ord + Copy {
     fn bucket(&self) -> usize;
+}
+
+impl Keyed for MarketId {
+    fn bucket(&self) -> usize {
+        // The markets of one cell are 1,024 apart.
+        (self.0 ^ (self.0 >> 10)) as usize
+    }
+}
+
+impl Keyed for EventId {
+    fn bucket(&self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Keyed for AccountId {
+    fn bucket(&self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Keyed for TicketId {
+    fn bucket(&self) -> usize {
+        self.0 as usize
+    }
 }
 
 #[derive(Clone, Debug)]

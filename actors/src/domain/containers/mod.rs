@@ -4,6 +4,9 @@
 //! - [`paging`]: keyset pagination. [`prefetch`]: CPU cache hints. [`shared`]: the encoding of an `Arc`.
 
 pub mod buckets;
+pub(crate) mod encoding;
+pub mod filed_tree;
+pub mod filing;
 pub(super) mod index;
 pub mod packed;
 pub mod paging;

@@ -6,16 +6,13 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use serde::{Deserialize, Serialize};
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
-use super::{
-    catalogue::MarketRow,
-    events::Category,
-    filters::FILTER_VALUES_MAX,
-    validation::{self, InvalidField, NAME_CHARS_MAX},
-};
+use super::{catalogue::MarketRow, events::Category, filters::FILTER_VALUES_MAX};
 use crate::domain::{
     containers::paging::{Paged, ROWS_MAX},
-    trading::lines::Score,
-    types::{EventId, MarketId, MarketStatus},
+    types::{
+        EventId, MarketId, MarketStatus, Score,
+        validation::{self, InvalidField, NAME_CHARS_MAX},
+    },
 };
 
 const WORDS_MAX: usize = 8;
@@ -100,7 +97,7 @@ impl Browse {
 }
 
 impl Place {
-    pub(in crate::domain) fn new(in_play: bool, time: Option<u64>, event: EventId, market: MarketId) -> Self {
+    pub(crate) fn new(in_play: bool, time: Option<u64>, event: EventId, market: MarketId) -> Self {
         Self { time: if in_play { 0 } else { time.unwrap_or(u64::MAX) }, event, market }
     }
 }
@@ -128,14 +125,14 @@ impl Browsed {
     }
 }
 
-pub(in crate::domain) fn largest(mut groups: Vec<Group>) -> Vec<Group> {
+pub(crate) fn largest(mut groups: Vec<Group>) -> Vec<Group> {
     groups.sort_by_key(|group| Reverse(group.markets));
     groups.truncate(GROUPS_MAX);
     groups
 }
 
 /// Appends the name and a space, in lower case and without accents.
-pub(in crate::domain) fn push_folded(text: &mut String, name: &str) {
+pub(crate) fn push_folded(text: &mut String, name: &str) {
     if name.is_ascii() {
         let start = text.len();
         text.push_str(name);

@@ -4,17 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    events::Event,
-    options::NonRunners,
-    validation::{self, InvalidField},
-};
+use super::{events::Event, options::NonRunners};
 use crate::domain::{
-    market::RUNNERS_MAX,
     ordering::starting_price::Reconciliation,
     reads::views::{MarketSummary, MarketView},
     trading::{cross, settlement::WHOLE_FACTOR},
-    types::{MarketDefinition, RunnerId},
+    types::{
+        MarketDefinition, RUNNERS_MAX, RunnerId,
+        validation::{self, InvalidField},
+    },
 };
 
 /// Characters in a market's rules.

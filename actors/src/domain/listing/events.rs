@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::validation::{self, ID_MAX, InvalidField};
-use crate::domain::types::EventId;
+use crate::domain::types::{
+    EventId,
+    validation::{self, ID_MAX, InvalidField},
+};
 
 /// An event's record, kept in the cell of its markets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +48,7 @@ impl Event {
     }
 
     /// What a search for text looks at.
-    pub(in crate::domain) fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.competition.iter().map(|competition| &competition.name).chain(&self.venue).chain([&self.name])
     }
 

@@ -6,9 +6,14 @@ use serde::{Deserialize, Serialize};
 use super::{
     catalogue::MarketRow,
     events::{Category, Event},
-    validation::{self, InvalidField, NAME_CHARS_MAX},
 };
-use crate::domain::types::{EventId, MarketStatus};
+use crate::domain::{
+    reads::market_data::TimeRange,
+    types::{
+        EventId, MarketStatus,
+        validation::{self, InvalidField, NAME_CHARS_MAX},
+    },
+};
 
 /// Values in one list of a filter.
 pub const FILTER_VALUES_MAX: usize = 100;
@@ -36,23 +41,6 @@ pub struct MarketFilter {
     /// Applies to [`MarketRow::market_time`].
     pub market_time: TimeRange,
     pub include_final: bool,
-}
-
-/// Includes `from` and excludes `to`. An unknown time lies only in the range without bounds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TimeRange {
-    pub from: Option<u64>,
-    pub to: Option<u64>,
-}
-
-impl TimeRange {
-    fn contains(self, at: Option<u64>) -> bool {
-        self.from <= at && self.to.is_none_or(|to| at.is_some_and(|at| at < to))
-    }
-
-    pub(crate) fn validate(self) -> Result<(), InvalidField> {
-        validation::require(self.to.is_none() || self.from <= self.to, "from", "must not be later than `to`")
-    }
 }
 
 impl EventFilter {

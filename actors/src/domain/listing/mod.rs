@@ -8,4 +8,3 @@ pub mod catalogue;
 pub mod events;
 pub mod filters;
 pub mod options;
-pub mod validation;

@@ -4,11 +4,11 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    catalogue::Catalogue,
+use super::catalogue::Catalogue;
+use crate::domain::types::{
+    MarketDefinition,
     validation::{InvalidField, require},
 };
-use crate::domain::types::MarketDefinition;
 
 /// What the operator may choose when creating a market. `None` takes the node's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

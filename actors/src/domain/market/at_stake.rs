@@ -8,7 +8,7 @@ impl Market {
     /// falls, and is capped above the highest threshold.
     pub(crate) fn at_stake(&self) -> Minor {
         let traded = self.runners.iter().flat_map(|runner| &runner.traded).map(|(tick, stake)| (tick.price(), *stake));
-        let auctions = self.extension.sp.iter().flat_map(|sp| sp.results.values());
+        let auctions = self.sp.iter().flat_map(|sp| sp.results.values());
         let auctioned = auctions.filter_map(|result| Some((result.view.actual?, result.view.matched)));
         let sum: i128 = traded.chain(auctioned).map(|(price, stake)| i128::from(stake.0) * i128::from(price)).sum();
         Minor((sum / 100).min(i128::from(Minor::MAX_AMOUNT.0) + 1) as i64)

@@ -17,11 +17,11 @@ use super::{
     route::{Offers, Taker},
 };
 use crate::domain::{
-    format,
     ordering::{
         batch::{Batch, BatchRefusal},
         starting_price::OrderType,
     },
+    rules::Rules,
     trading::book::OrderNo,
     types::{Minor, OrderId, OrderRequest, OrderView, Refusal, Side},
 };
@@ -44,7 +44,7 @@ impl Market {
         batch: &Batch,
         mut funded: Minor,
         event_exposure_others: Minor,
-        format: u16,
+        rules: &Rules,
         out: &mut Changes,
     ) -> Result<(OrderView, SelfCancels), PlaceError> {
         self.begin(out);
@@ -68,7 +68,7 @@ impl Market {
             );
             self.label_newest(&given.refs);
             let offers = if planned < BATCH_MAKERS_MAX { Offers::All } else { Offers::Direct };
-            if offers == Offers::All && given.order_type == OrderType::Limit && format >= format::BOUNDED_WORK {
+            if offers == Offers::All && given.order_type == OrderType::Limit && rules.bounded_work {
                 planned += self.plan_size(checked.runner, order.side, checked.tick);
             }
             if given.order_type != OrderType::Limit {
@@ -133,8 +133,7 @@ impl Market {
     }
 
     fn gains_by_rounding(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked, offers: Offers) -> bool {
-        order.side == Side::Lay
-            && self.rounds_away(order.account, runner, tick, order.size, offers, format::BETTING_PRODUCTS)
+        order.side == Side::Lay && self.rounds_away(order.account, runner, tick, order.size, offers, &Rules::ALL)
     }
 
     pub(super) fn exposure_if_all_open(&self, account: Option<u32>, orders: &[(OrderRequest, Checked)]) -> Minor {

@@ -1,7 +1,10 @@
 //! Cancelling and reducing unmatched orders, and changing their persistence.
 
 use super::{Changes, Market, matching::WithdrawReason, orders::Order};
-use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal};
+use crate::domain::{
+    rules::Rules,
+    types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal},
+};
 
 impl Market {
     /// Cancels an order's unmatched part, or reduces it by `reduction` while keeping its queue position. A reduction
@@ -18,7 +21,7 @@ impl Market {
         reduction: Option<Minor>,
         out: &mut Changes,
     ) -> Result<Minor, Refusal> {
-        self.cancel_in(account, id, reduction, 0, out)
+        self.cancel_in(account, id, reduction, &Rules::NONE, out)
     }
 
     /// As [`cancel`](Self::cancel), by the rules of a format.
@@ -27,7 +30,7 @@ impl Market {
         account: AccountId,
         id: OrderId,
         reduction: Option<Minor>,
-        format: u16,
+        rules: &Rules,
         out: &mut Changes,
     ) -> Result<Minor, Refusal> {
         self.begin(out);
@@ -41,7 +44,7 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         let left = remaining - amount;
-        if left.is_positive() && !self.may_remain(left, order.tick, format) {
+        if left.is_positive() && !self.may_remain(left, order.tick, rules) {
             return Err(Refusal::InvalidReduction);
         }
         self.withdraw(number, amount, WithdrawReason::Cancelled, out);

@@ -14,10 +14,10 @@ use super::{
     route::{Offers, Step, Taker},
 };
 use crate::domain::{
-    format,
     ordering::cash_out::{
         CANCELS_MAX, CashOut, CashedOut, FILLS_MAX, HEDGES_MAX, Hedge, Quote, SLIPPAGE_ONE_IN, WHOLE_BP,
     },
+    rules::Rules,
     trading::{
         book::{OrderNo, accepts},
         cross::pot,
@@ -90,7 +90,7 @@ impl Market {
         if value < worst_before.min(Minor::ZERO) {
             return Err(Refusal::ExposureWouldRise);
         }
-        let bound = || self.supplement.guard.as_ref().map(|_| self.least_fair_value(&market, account, &targets));
+        let bound = || self.guard.as_ref().map(|_| self.least_fair_value(&market, account, &targets));
         if call.min_value.or_else(bound).is_some_and(|least| value < least) {
             return Err(Refusal::ValueTooLow);
         }
@@ -180,8 +180,8 @@ impl Market {
             if size > self.definition.max_stake {
                 return Err(Refusal::InvalidSize);
             }
-            let rounds_away = side == Side::Lay
-                && self.rounds_away(call.account, runner, tick, size, Offers::All, format::BETTING_PRODUCTS);
+            let rounds_away =
+                side == Side::Lay && self.rounds_away(call.account, runner, tick, size, Offers::All, &Rules::ALL);
             if rounds_away || liability(size, tick.price()) == Minor::ZERO {
                 if_none = Refusal::InvalidProfitRatio;
                 continue;

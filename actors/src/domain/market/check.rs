@@ -2,13 +2,14 @@
 //! ratio, persistence, post-only, fill-or-kill, caps, funds. The first failure is the verdict.
 
 use super::{
-    Market, PlaceError, ReplaceRequest,
-    limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN, VOLUME_MAX},
+    Market, PlaceError, ReplaceRequest, VOLUME_MAX,
+    limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN},
     margin::Resize,
     orders::{Flags, Order},
     route::{Offers, Taker},
 };
 use crate::domain::{
+    rules::Rules,
     trading::{book::OrderNo, ladder::Tick, position::liability},
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
@@ -135,7 +136,7 @@ impl Market {
         }
     }
 
-    /// The margin that the account needs for an order that gives it this exposure. That includes its [hold](super::holds).
+    /// The margin that the account needs for an order that gives it this exposure. That includes its [hold](crate::domain::market::holds).
     ///
     /// Its first order in the market needs at least one minor unit. Otherwise a risk-free order could be placed for an
     /// account that does not exist. Any excess is released.
@@ -174,10 +175,9 @@ impl Market {
     }
 
     /// Whether a reduction can leave this size at this price.
-    pub(super) fn may_remain(&self, size: Minor, tick: Tick, format: u16) -> bool {
+    pub(super) fn may_remain(&self, size: Minor, tick: Tick, rules: &Rules) -> bool {
         // Each fill can lose almost a minor unit to rounding, so many tiny remainders would pay their layer.
-        let is_allowed =
-            format >= crate::domain::format::CUSTOMER_ALLOWANCES && size + size >= self.definition.min_stake;
+        let is_allowed = rules.customer_allowances && size + size >= self.definition.min_stake;
         (is_allowed || self.is_size_of_new_order(size, tick)) && check_profit_ratio(size, tick).is_ok()
     }
 

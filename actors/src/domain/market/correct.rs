@@ -12,16 +12,25 @@ use super::{
     slices,
 };
 use crate::domain::{
-    format::EXACT_CORRECTIONS,
     listing::options::NonRunners,
-    oversight::corrections::{Bets, Fix, MATCHES_MAX},
-    records::{self, FillKind},
+    reads::{
+        corrections::{Bets, MATCHES_MAX},
+        fills::{self, FillKind},
+    },
     trading::{
         book::opposite,
         position::{Positions, liability},
     },
     types::{AccountId, MarketResult, MarketStatus, Minor, OrderId, Refusal, RunnerId, Side},
 };
+
+/// What a correction changes in one market.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum MarketFix<'a> {
+    Void(&'a Bets),
+    Factor { runner: RunnerId, factor: u32 },
+    NonRunner { runner: RunnerId, factor: u32 },
+}
 
 /// A correction that the market, as it is now, cannot refuse.
 #[derive(Clone, Debug)]
@@ -69,7 +78,7 @@ enum BalancedSet {
 }
 
 impl Market {
-    pub(crate) fn plan_correction(&self, fix: &Fix) -> Result<Plan, Refusal> {
+    pub(crate) fn plan_correction(&self, fix: MarketFix<'_>) -> Result<Plan, Refusal> {
         if self.finalised() {
             return Err(Refusal::MarketFinal);
         }
@@ -82,13 +91,13 @@ impl Market {
         if self.settlement.is_void() {
             return Err(Refusal::NothingToCorrect);
         }
-        let mut result = match &self.supplement.finishing_order[..] {
+        let mut result = match &self.finishing_order[..] {
             [] => self.result().cloned(),
             order => Some(MarketResult::FinishingOrder(order.to_vec())),
         };
-        let (changes, factor) = match *fix {
-            Fix::VoidBets { ref bets, .. } => (self.plan_void(bets)?, None),
-            Fix::Factor { runner, factor, .. } if self.knows_removals() => {
+        let (changes, factor) = match fix {
+            MarketFix::Void(bets) => (self.plan_void(bets)?, None),
+            MarketFix::Factor { runner, factor } if self.knows_removals() => {
                 let number = self.runner_number(runner).ok_or(Refusal::InvalidRunner)?;
                 if self.runners[usize::from(number)].removed.is_none_or(|old| old == factor) {
                     return Err(Refusal::NothingToCorrect);
@@ -96,7 +105,7 @@ impl Market {
                 let price = |old: &Matched| self.reduced(old.id(), old.original_price, Some((number, factor)));
                 (self.plan_prices(|old| Some(price(old))), Some((number, factor)))
             }
-            Fix::NonRunner { runner, factor, .. } if self.knows_removals() => {
+            MarketFix::NonRunner { runner, factor } if self.knows_removals() => {
                 if self.non_runners == NonRunners::None {
                     return Err(Refusal::RemovalNotAllowed);
                 }
@@ -131,7 +140,7 @@ impl Market {
         let is_chosen = |matched: &Matched| {
             bets.span.is_none_or(|(from, to)| (from..=to).contains(&matched.at)) && matched.customers().any(is_named)
         };
-        let is_exact = self.supplement.format >= EXACT_CORRECTIONS;
+        let is_exact = self.rules.exact_corrections;
         let set_of = |matched: &Matched| match matched.kind {
             FillKind::Cross => BalancedSet::Cross(matched.taker),
             FillKind::StartingPrice if !is_exact => BalancedSet::Auction(matched.runner),
@@ -156,7 +165,7 @@ impl Market {
     }
 
     /// The customers' sides of the matches that the plan voids one by one.
-    pub(crate) fn voided_by(&self, plan: &Plan) -> Vec<records::Fill> {
+    pub(crate) fn voided_by(&self, plan: &Plan) -> Vec<fills::Fill> {
         let void = plan.changes.iter().filter(|_| plan.factor.is_none());
         void.flat_map(|&Change { old, stake, .. }| self.records_of(Matched { stake: old.stake - stake, ..old }))
             .collect()
@@ -232,7 +241,7 @@ impl Market {
         }
         for (side, party) in old.sides() {
             let Some((account, order)) = party else {
-                change.apply(&mut self.extension.house.get_or_insert_default().positions, side);
+                change.apply(&mut self.house.get_or_insert_default().positions, side);
                 continue;
             };
             change.apply(&mut self.account_mut(account).positions, side);
@@ -246,12 +255,10 @@ impl Market {
     }
 
     fn set_factor(&mut self, runner: u16, factor: u32, out: &mut Changes) {
-        match self.supplement.restatements.removals.iter().position(|removal| removal.runner == runner) {
-            Some(nth) => {
-                (self.supplement.factors[nth], self.runners[usize::from(runner)].removed) = (factor, Some(factor))
-            }
+        match self.restatements.removals.iter().position(|removal| removal.runner == runner) {
+            Some(nth) => (self.factors[nth], self.runners[usize::from(runner)].removed) = (factor, Some(factor)),
             None => {
-                self.supplement.factors.push(factor);
+                self.factors.push(factor);
                 self.restatements_mut().removals.push(Removal { runner, fills: Vec::new() });
                 self.void_runner(runner, factor, out);
             }

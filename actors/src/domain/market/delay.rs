@@ -11,8 +11,10 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Changes, Market, PlaceError, margin::Resize, matching::WithdrawReason};
 use crate::domain::{
-    command::{Action, Admission, Instruction},
-    ordering::delay::DelayRules,
+    ordering::{
+        delay::DelayRules,
+        instruction::{Action, Admission, Instruction},
+    },
     retries::references::Key,
     types::{AccountId, MarketStatus, Minor, OrderId, Refusal},
 };
@@ -53,29 +55,29 @@ impl Delays {
 
 impl Market {
     pub fn delay_rules(&self) -> DelayRules {
-        self.supplement.rules
+        self.delay_rules
     }
 
     pub(crate) fn set_delay_rules(&mut self, rules: DelayRules) -> Result<(), Refusal> {
         self.allows_changes()?;
         // An order that the leader has admitted relies on the rule to serve exactly one delay.
-        if self.in_play && rules.firm != self.supplement.rules.firm {
+        if self.in_play && rules.firm != self.delay_rules.firm {
             return Err(Refusal::WrongState);
         }
-        self.supplement.rules = rules;
+        self.delay_rules = rules;
         Ok(())
     }
 
     pub(crate) fn has_firm_delay(&self) -> bool {
-        self.supplement.rules.firm && self.bet_delay_ms() > 0
+        self.delay_rules.firm && self.bet_delay_ms() > 0
     }
 
     pub(crate) fn has_delayed(&self) -> bool {
-        !self.supplement.delays.queue.is_empty()
+        !self.delays.queue.is_empty()
     }
 
     pub(crate) fn delayed(&self, key: Key) -> Option<&Delayed> {
-        let delays = &self.supplement.delays;
+        let delays = &self.delays;
         delays.queue.get(delays.places.get(&key)?)
     }
 
@@ -91,11 +93,11 @@ impl Market {
             Action::CashOut(_) => true,
             Action::Replace(_) => false,
         };
-        if self.in_play && !self.supplement.rules.fill_or_kill && is_fill_or_kill() {
+        if self.in_play && !self.delay_rules.fill_or_kill && is_fill_or_kill() {
             return Err(Refusal::FillOrKillNotAllowed);
         }
         // The account could spoil a cash-out with an order that executes during its delay.
-        let (delays, account) = (&self.supplement.delays, instruction.account());
+        let (delays, account) = (&self.delays, instruction.account());
         let has_waiting = || delays.queue.values().any(|delayed| delayed.instruction.account() == account);
         if delays.floors.contains_key(&account) || (is_cash_out && has_waiting()) {
             return Err(Refusal::CashOutPending);
@@ -151,7 +153,7 @@ impl Market {
         self.account_mut(account).margin += funded;
         claim.iter().for_each(|resize| self.resize_claim(account, *resize));
         let due = out.now.saturating_add(self.bet_delay_ms());
-        let delays = Arc::make_mut(&mut self.supplement.delays);
+        let delays = Arc::make_mut(&mut self.delays);
         delays.count += 1;
         delays.floors.extend(matches!(instruction, Instruction::CashOut(_)).then_some((id, after)));
         delays.places.insert(Key::order(instruction), (due, delays.count));
@@ -165,7 +167,7 @@ impl Market {
 
     /// Notes that an order of the waiting instruction is to be cancelled as soon as it rests.
     pub(crate) fn cancel_after_delay(&mut self, key: Key, index: u16) {
-        let delays = Arc::make_mut(&mut self.supplement.delays);
+        let delays = Arc::make_mut(&mut self.delays);
         let delayed = delays.places.get(&key).and_then(|place| delays.queue.get_mut(place));
         // A cash-out leaves nothing unmatched.
         if let Some(delayed) = delayed.filter(|delayed| !delayed.claim.is_empty())
@@ -178,8 +180,8 @@ impl Market {
     /// Takes the next instruction whose delay ends by `until`. Its margin stays, so the caller must now execute it or
     /// [release](Self::release_excess) the excess.
     pub(crate) fn next_delayed(&mut self, until: Stamp) -> Option<Delayed> {
-        self.supplement.delays.queue.first_key_value().filter(|((due, _), _)| *due <= until)?;
-        let delays = Arc::make_mut(&mut self.supplement.delays);
+        self.delays.queue.first_key_value().filter(|((due, _), _)| *due <= until)?;
+        let delays = Arc::make_mut(&mut self.delays);
         let (_, delayed) = delays.queue.pop_first()?;
         delays.places.remove(&Key::order(&delayed.instruction));
         if matches!(delayed.instruction, Instruction::CashOut(_)) {
@@ -199,10 +201,10 @@ impl Market {
     /// Ends all claims before a removal or a result, which must not count them. The instructions stay queued until the
     /// cell refuses them.
     pub(super) fn drop_claims(&mut self) {
-        for (account, resize) in self.supplement.delays.claims().collect::<Vec<_>>() {
+        for (account, resize) in self.delays.claims().collect::<Vec<_>>() {
             self.resize_claim(account, undone(resize));
         }
-        let delays = Arc::make_mut(&mut self.supplement.delays);
+        let delays = Arc::make_mut(&mut self.delays);
         delays.queue.values_mut().for_each(|delayed| delayed.claim.clear());
         delays.floors.clear();
     }

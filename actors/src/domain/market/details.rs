@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use super::Market;
 use crate::domain::{
-    archive::filed_details::{Selection, UnsettledBet},
     containers::paging::Paged,
     ordering::order_details::{LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs},
-    reads::bet_result::settle,
+    reads::bet_result::{Selection, UnsettledBet, settle},
     trading::book::OrderNo,
     types::{MarketResult, OrderId},
 };
@@ -15,7 +14,7 @@ use crate::domain::{
 impl Market {
     /// `None` unless the order has a reference.
     pub fn order_refs(&self, order: OrderId) -> Option<OrderRefs> {
-        self.extension.refs.as_ref()?;
+        self.refs.as_ref()?;
         Some(self.refs_of(self.order_number(order)?)).filter(|refs| !refs.is_empty())
     }
 
@@ -53,7 +52,7 @@ impl Market {
 
     /// When the payout of the latest result ended.
     pub(crate) fn settled_at(&self) -> Option<u64> {
-        self.extension.listing.settled_at
+        self.listing.settled_at
     }
 
     fn detail(&self, number: OrderNo, with_fills: bool) -> OrderDetail {
@@ -63,13 +62,13 @@ impl Market {
     pub(crate) fn unsettled_bet(&self, number: OrderNo, with_fills: bool) -> UnsettledBet {
         let ((account, order), note) = (self.unsettled(number), self.note(number));
         let runner = self.order_ref(number).runner;
-        let stands = |(position, _): &(u32, _)| !self.supplement.restatements.is_void((runner, *position));
+        let stands = |(position, _): &(u32, _)| !self.restatements.is_void((runner, *position));
         let mut latest = self.fills_of(number).filter(stands).map(|(position, fill)| OrderFill {
             position,
             at: self.time_of(fill),
             price: fill.price,
             original_price: self.original_price(fill),
-            size: self.supplement.restatements.stake_of((runner, position), fill.stake),
+            size: self.restatements.stake_of((runner, position), fill.stake),
             taker: fill.taker() == number,
         });
         let facts = OrderFacts {

@@ -1,7 +1,7 @@
 //! Queries on a market's fills.
 
 use super::{Market, chunks::Chunks, orders::Fill};
-use crate::domain::records::{self, FillKind};
+use crate::domain::reads::fills::{self, FillKind};
 
 /// Locates a fill: the runner's index, and the fill's index among that runner's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,13 +12,13 @@ pub(crate) struct FillNo {
 
 impl Market {
     /// The customers' sides of a fill, the taker's first.
-    pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> impl Iterator<Item = records::Fill> {
+    pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> impl Iterator<Item = fills::Fill> {
         let runner = &self.runners[usize::from(runner)];
         let fill = &runner.fills[position as usize];
         let kind = self.kind_of(fill);
         fill.orders().map(move |number| {
             let order = self.order_ref(number);
-            records::Fill {
+            fills::Fill {
                 account: self.accounts[order.account as usize].id,
                 market: self.id,
                 runner: runner.id,
@@ -43,11 +43,11 @@ impl Market {
 
     /// A runner's fills in execution order, even if it was removed.
     pub(super) fn fills_on(&self, runner: u16) -> &Chunks<Fill> {
-        self.extension.void_fills.get(&runner).unwrap_or(&self.runners[usize::from(runner)].fills)
+        self.void_fills.get(&runner).unwrap_or(&self.runners[usize::from(runner)].fills)
     }
 
     pub(super) fn fills_on_mut(&mut self, runner: u16) -> &mut Chunks<Fill> {
-        self.extension.void_fills.get_mut(&runner).unwrap_or(&mut self.runners[usize::from(runner)].fills)
+        self.void_fills.get_mut(&runner).unwrap_or(&mut self.runners[usize::from(runner)].fills)
     }
 
     pub(super) fn time_of(&self, fill: &Fill) -> u64 {

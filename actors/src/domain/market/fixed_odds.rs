@@ -2,15 +2,14 @@
 
 use super::Market;
 use crate::domain::{
-    listing::options::NonRunners,
-    sportsbook::{LegTerms, Outcome, Race, deduction},
-    trading::{ladder::Tick, lines::LineResult},
+    reads::outcome::{Outcome, Race},
+    trading::{deductions::deduction, ladder::Tick, lines::LineResult},
     types::{MarketStatus, Minor, Refusal, RunnerId, Side},
 };
 
 impl Market {
     /// The last tick that a taker would meet in matching `stake`, or `None` if the book offers less.
-    pub(in crate::domain) fn worst_tick(&self, runner: RunnerId, taker: Side, stake: Minor) -> Option<Tick> {
+    pub(crate) fn worst_tick(&self, runner: RunnerId, taker: Side, stake: Minor) -> Option<Tick> {
         let book = &self.runners[usize::from(self.runner_number(runner)?)].book;
         let mut offered = Minor::ZERO;
         book.levels_against(taker, Tick::any_price(taker)).find_map(|(_, tick, size)| {
@@ -19,36 +18,24 @@ impl Market {
         })
     }
 
-    pub(in crate::domain) fn require_runner(&self, runner: RunnerId) -> Result<(), Refusal> {
+    pub(crate) fn require_runner(&self, runner: RunnerId) -> Result<(), Refusal> {
         self.live_runner(runner).map(drop)
     }
 
-    pub(in crate::domain) fn live_runners(&self) -> impl Iterator<Item = RunnerId> {
+    pub(crate) fn live_runners(&self) -> impl Iterator<Item = RunnerId> {
         self.runners.iter().filter(|runner| runner.is_live()).map(|runner| runner.id)
     }
 
     /// The epoch of an open market, or the one that it will have if it opens next.
-    pub(in crate::domain) fn trading_epoch(&self) -> u64 {
+    pub(crate) fn trading_epoch(&self) -> u64 {
         self.epoch + u64::from(self.status != MarketStatus::Open)
     }
 
-    pub(in crate::domain) fn race(&self) -> Race {
-        Race { factors: self.supplement.factors.clone(), order: self.supplement.finishing_order.clone() }
+    pub(crate) fn race(&self) -> Race {
+        Race { factors: self.factors.clone(), order: self.finishing_order.clone() }
     }
 
-    pub(in crate::domain) fn leg_terms(&self, is_handicap: bool, is_fed: bool) -> LegTerms {
-        LegTerms {
-            removals: self.runners.len() as u16 - self.live,
-            runners: self.live,
-            may_shrink: self.non_runners != NonRunners::None,
-            is_handicap,
-            is_fed,
-            delay_ms: self.bet_delay_ms(),
-            is_firm: self.has_firm_delay(),
-        }
-    }
-
-    pub(in crate::domain) fn outcome(&self) -> Outcome {
+    pub(crate) fn outcome(&self) -> Outcome {
         let removals = self.runners.iter().filter_map(|runner| Some((runner.id, runner.removed?)));
         // For a ticket, a push is like a non-runner without a deduction.
         let results = self.runners.iter().zip(self.line_results().unwrap_or_default());

@@ -6,6 +6,7 @@
 
 use super::{Market, check::Checked, margin::MarginRule};
 use crate::domain::{
+    rules::Rules,
     trading::{position::Positions, reserve::Stakes},
     types::{AccountId, Minor, OrderRequest},
 };
@@ -32,10 +33,10 @@ impl Forecast {
     ///
     /// Returns `None` once an earlier order would match or exceed the market cap, since that may return money on which
     /// later orders rely.
-    pub fn add(&mut self, market: &Market, order: &OrderRequest, format: u16) -> Option<Minor> {
-        let before = self.exposure.take().filter(|_| !market.is_funded_first(order, format))?;
+    pub fn add(&mut self, market: &Market, order: &OrderRequest, rules: &Rules) -> Option<Minor> {
+        let before = self.exposure.take().filter(|_| !market.is_funded_first(order, rules))?;
         self.exposure = Some(before);
-        let checked = market.check(order).and_then(|checked| market.check_rounding(order, format).map(|()| checked));
+        let checked = market.check(order).and_then(|checked| market.check_rounding(order, rules).map(|()| checked));
         let Ok(checked @ Checked { runner, .. }) = checked else { return Some(Minor::ZERO) };
         self.rule.resize(self.positions.get_mut(runner), &mut self.stakes, checked.open(order.side, order.size));
         let after = self.rule.margin(&self.positions, &self.stakes);

@@ -1,7 +1,7 @@
-//! Holds the gains from [corrections](super::correct) until the wallets have paid all that was collected for them.
+//! Holds the gains from [corrections](crate::domain::market::correct) until the wallets have paid all that was collected for them.
 //!
 //! Held money stays in the account's margin, and a settlement keeps it back. Once the wallets have said what they owe,
-//! only that much stays held, along the [trail](super::trail). Before the result, a hold adds to the margin that a new order
+//! only that much stays held, along the [trail](crate::domain::market::trail). Before the result, a hold adds to the margin that a new order
 //! needs. A debtor gets no margin back and places no order, since it could lose the money that it owes to an accomplice.
 //! Without a trail, that applies to every party.
 
@@ -27,25 +27,25 @@ pub(super) struct Party {
 
 impl Market {
     pub(crate) fn is_holding(&self) -> bool {
-        !self.supplement.holds.is_empty()
+        !self.holds.is_empty()
     }
 
     /// What the account's margin must have beyond its exposure. `None` if none of it may leave, and no order may come.
     pub(super) fn set_aside(&self, account: AccountId) -> Option<Minor> {
-        let Some(party) = self.supplement.holds.get(&account) else { return Some(Minor::ZERO) };
-        (self.supplement.trail.is_some() && !party.unpaid.is_positive()).then_some(party.gain)
+        let Some(party) = self.holds.get(&account) else { return Some(Minor::ZERO) };
+        (self.trail.is_some() && !party.unpaid.is_positive()).then_some(party.gain)
     }
 
     pub(super) fn hold_gain(&mut self, account: AccountId, gain: Minor) {
-        Arc::make_mut(&mut self.supplement.holds).entry(account).or_default().gain += gain.or_zero();
+        Arc::make_mut(&mut self.holds).entry(account).or_default().gain += gain.or_zero();
     }
 
     pub(super) fn await_collections(&mut self, out: &mut Changes) {
         out.awaits_payment = true;
         for (account, amount) in &out.collects {
-            Arc::make_mut(&mut self.supplement.holds).entry(*account).or_default().unpaid += *amount;
+            Arc::make_mut(&mut self.holds).entry(*account).or_default().unpaid += *amount;
         }
-        if let Some(trail) = &mut self.supplement.trail {
+        if let Some(trail) = &mut self.trail {
             Arc::make_mut(trail).unanswered.extend(out.collects.iter().map(|(account, _)| *account));
         }
     }
@@ -53,7 +53,7 @@ impl Market {
     /// Takes the gains out of a settlement step's payouts. What an account owes is paid out first, which repays it.
     pub(super) fn withhold(&mut self, out: &mut Changes) {
         for (account, payout) in &mut out.releases {
-            if let Some((party, number)) = self.supplement.holds.get(account).zip(self.account_number(*account)) {
+            if let Some((party, number)) = self.holds.get(account).zip(self.account_number(*account)) {
                 let kept = (*payout - party.unpaid).or_zero().min(party.gain);
                 *payout -= kept;
                 self.account_mut(number).margin += kept;
@@ -66,16 +66,16 @@ impl Market {
 
     /// Returns the parties if nothing is unpaid any more.
     pub(super) fn end_holds(&mut self) -> Vec<AccountId> {
-        if self.settling() || self.supplement.holds.values().any(|party| party.unpaid.is_positive()) {
+        if self.settling() || self.holds.values().any(|party| party.unpaid.is_positive()) {
             return Vec::new();
         }
-        self.supplement.trail = None;
-        std::mem::take(&mut self.supplement.holds).keys().copied().collect()
+        self.trail = None;
+        std::mem::take(&mut self.holds).keys().copied().collect()
     }
 
     /// Lowers the holds to the debts, if those are known. Returns the parties.
     fn narrow_holds(&mut self) -> Vec<AccountId> {
-        let trail = self.supplement.trail.as_ref().filter(|trail| trail.unanswered.is_empty() && !self.settling());
+        let trail = self.trail.as_ref().filter(|trail| trail.unanswered.is_empty() && !self.settling());
         let Some(trail) = trail else { return Vec::new() };
         let is_closed = self.status == MarketStatus::Closed;
         let cash_of = |(id, party): (&AccountId, &Party)| {
@@ -83,13 +83,13 @@ impl Market {
             let bound = if is_closed { Minor::ZERO } else { self.exposure_of(account) + party.unpaid };
             (*id, (account.margin - bound).or_zero().min(party.gain))
         };
-        let cash = Amounts::from_iter(self.supplement.holds.iter().map(cash_of));
-        let mut debts = Amounts::from_iter(self.supplement.holds.iter().map(|(id, party)| (*id, party.unpaid)));
+        let cash = Amounts::from_iter(self.holds.iter().map(cash_of));
+        let mut debts = Amounts::from_iter(self.holds.iter().map(|(id, party)| (*id, party.unpaid)));
         let mut spare = cash.clone();
         let reached = trail.lay(&mut debts, &mut spare);
         // Before the result, any account on the trail may turn out to be the one that gains.
         let uncovered = if is_closed { Minor::ZERO } else { debts.into_values().sum() };
-        Arc::make_mut(&mut self.supplement.holds).retain(|id, party| {
+        Arc::make_mut(&mut self.holds).retain(|id, party| {
             let more = if reached.contains(&Node::Account(*id)) { uncovered } else { Minor::ZERO };
             party.gain = party.gain.min(cash[id] - spare[id] + more);
             *party != Party::default()
@@ -101,13 +101,13 @@ impl Market {
     pub(crate) fn release_holds(&mut self, paid: &[(AccountId, Minor)], out: &mut Changes) {
         self.begin(out);
         for (account, amount) in paid {
-            Arc::make_mut(&mut self.supplement.holds).entry(*account).and_modify(|party| party.unpaid -= *amount);
-            self.supplement.trail.iter_mut().for_each(|trail| _ = Arc::make_mut(trail).unanswered.remove(account));
+            Arc::make_mut(&mut self.holds).entry(*account).and_modify(|party| party.unpaid -= *amount);
+            self.trail.iter_mut().for_each(|trail| _ = Arc::make_mut(trail).unanswered.remove(account));
         }
         for id in [self.end_holds(), self.narrow_holds()].concat() {
             let number = self.account_number(id).expect("a party has entered the market");
             if self.status == MarketStatus::Closed {
-                let held = self.supplement.holds.get(&id).map_or(Minor::ZERO, |party| party.gain);
+                let held = self.holds.get(&id).map_or(Minor::ZERO, |party| party.gain);
                 let freed = (self.margin(id) - held).or_zero();
                 self.account_mut(number).margin -= freed;
                 self.margins -= i128::from(freed.0);

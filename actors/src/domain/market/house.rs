@@ -1,4 +1,4 @@
-//! The house's side of cross-matching: executing a [route](super::route), and settling the house's position.
+//! The house's side of cross-matching: executing a [route](crate::domain::market::route), and settling the house's position.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ impl House {
 impl Market {
     pub(super) fn follow(&mut self, taker: OrderNo, route: Route, out: &mut Changes) {
         // Only the rounding of a correction leaves the house a risk.
-        let before = if self.supplement.restatements.void.is_empty() { Minor::ZERO } else { self.house_exposure() };
+        let before = if self.restatements.void.is_empty() { Minor::ZERO } else { self.house_exposure() };
         for step in route.steps {
             match step {
                 Step::Direct(tick) => self.match_directly(taker, tick, out),
@@ -61,7 +61,7 @@ impl Market {
     }
 
     fn house_exposure(&self) -> Minor {
-        let house = self.extension.house.as_ref();
+        let house = self.house.as_ref();
         house.map_or(Minor::ZERO, |house| self.margin_rule().margin(&house.positions, &Stakes::default()))
     }
 
@@ -79,7 +79,7 @@ impl Market {
         let (&Order { runner, side, .. }, price) = (self.order_ref(order), tick.price());
         self.leave_book(order, stake, out);
         self.fill_side(order, stake, price, out);
-        let house = self.extension.house.get_or_insert_default();
+        let house = self.house.get_or_insert_default();
         house.positions.get_mut(runner).fill(opposite(side), stake, liability(stake, price));
         self.record_trade(runner, Fill::new(side, order, OrderNo(HOUSE | taker.0), stake, price), tick, out);
     }

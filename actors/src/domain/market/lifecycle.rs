@@ -5,9 +5,10 @@
 
 use stakehold_raft::reached;
 
-use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
+use super::{BET_DELAY_MAX_S, Changes, Market, matching::WithdrawReason};
 use crate::domain::{
     ordering::order_details::LapseReason,
+    rules::Rules,
     trading::ladder::Tick,
     types::{MarketStatus, Persistence, Refusal, Side},
 };
@@ -23,7 +24,7 @@ impl Market {
             MarketStatus::Closed => Err(Refusal::MarketClosed),
             MarketStatus::Open => Ok(()),
             _ if self.reconciling() => Err(Refusal::Reconciling),
-            _ if self.supplement.has_missed_start && !self.in_play => Err(Refusal::WrongState),
+            _ if self.has_missed_start && !self.in_play => Err(Refusal::WrongState),
             MarketStatus::Inactive | MarketStatus::Suspended => {
                 self.enter_status(MarketStatus::Open, out);
                 Ok(())
@@ -77,7 +78,7 @@ impl Market {
         if !self.in_play {
             self.enter_play(out);
             self.finish(out, true);
-        } else if is_new_delay && self.is_extended() {
+        } else if is_new_delay && self.has_details() {
             self.report(out, true);
         }
         Ok(())
@@ -115,17 +116,13 @@ impl Market {
         let has_offers = |runner: &u16, side| {
             self.runners[usize::from(*runner)].book.against(side, Tick::any_price(side)).next().is_some()
         };
-        self.supplement
-            .guard
-            .iter()
-            .flatten()
-            .any(|runner| has_offers(runner, Side::Back) || has_offers(runner, Side::Lay))
+        self.guard.iter().flatten().any(|runner| has_offers(runner, Side::Back) || has_offers(runner, Side::Lay))
     }
 
     pub(crate) fn lapse_ruled_out(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         let (ruled_out, reason) =
-            (self.supplement.guard.clone().unwrap_or_default(), WithdrawReason::Lapsed(LapseReason::RunnerRemoved));
+            (self.guard.clone().unwrap_or_default(), WithdrawReason::Lapsed(LapseReason::RunnerRemoved));
         self.withdraw_all(out, |order| ruled_out.contains(&order.runner).then_some(reason));
         self.finish(out, false);
         Ok(())
@@ -134,7 +131,7 @@ impl Market {
     /// Moves the feed sequence and the version `margin` beyond those of this market and of its `later` state.
     pub(crate) fn skip_sequences(&mut self, later: Option<&Market>, margin: u64) {
         self.sequence = later.map_or(0, |later| later.sequence).max(self.sequence) + margin;
-        self.extension.version = later.map_or(0, |later| later.extension.version).max(self.extension.version) + margin;
+        self.version = later.map_or(0, |later| later.version).max(self.version) + margin;
     }
 
     pub(super) fn enter_play(&mut self, out: &mut Changes) {
@@ -150,5 +147,22 @@ impl Market {
         self.status = status;
         self.epoch += 1;
         self.finish(out, true);
+    }
+
+    pub(crate) fn has_guard(&self, rules: &Rules, guard: Option<&Vec<u16>>) -> bool {
+        (self.rules, self.guard.as_ref()) == (rules, guard)
+    }
+
+    pub(crate) fn set_guard(&mut self, rules: &'static Rules, guard: Option<Vec<u16>>) {
+        (self.rules, self.guard) = (rules, guard);
+    }
+
+    pub(super) fn is_ruled_out(&self, runner: u16) -> bool {
+        self.guard.as_ref().is_some_and(|ruled_out| ruled_out.binary_search(&runner).is_ok())
+    }
+
+    /// While this is set, the market opens only in play.
+    pub(crate) fn set_missed_start(&mut self, has_missed_start: bool) {
+        self.has_missed_start = has_missed_start;
     }
 }

@@ -2,12 +2,6 @@
 
 use crate::domain::types::Minor;
 
-/// Maximum runners per market. The largest real markets have a few hundred.
-pub const RUNNERS_MAX: usize = 1_000;
-
-/// The largest runner id, which fits a signed 32-bit integer in any client.
-pub const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
-
 /// The longest bet delay in seconds. It is several times what any sport needs, and keeps a typo from stalling every bet
 /// in a market.
 pub const BET_DELAY_MAX_S: u16 = 30;

@@ -28,15 +28,15 @@ pub(super) struct Listing {
 impl Market {
     /// See [`MarketState::version`].
     pub fn version(&self) -> u64 {
-        self.extension.version
+        self.version
     }
 
     pub fn flags(&self) -> MarketFlags {
-        self.extension.listing.catalogue.flags
+        self.listing.catalogue.flags
     }
 
     pub fn state(&self) -> MarketState {
-        let listing = &self.extension.listing;
+        let listing = &self.listing;
         MarketState {
             view: self.view(),
             catalogue: listing.catalogue.clone(),
@@ -45,18 +45,18 @@ impl Market {
             sequence: self.sequence,
             removed_at: listing.removed_at.clone(),
             settled_at: listing.settled_at,
-            last_match_at: self.extension.last_match_at,
+            last_match_at: self.last_match_at,
             reconciliation: self.reconciliation(),
             starting_prices: self.actual_prices(),
         }
     }
 
     pub(crate) fn market_time(&self) -> Option<u64> {
-        self.extension.listing.catalogue.market_time.or(self.definition.start)
+        self.listing.catalogue.market_time.or(self.definition.start)
     }
 
     pub(crate) fn row(&self, event: Event) -> MarketRow {
-        let Listing { catalogue, settled_at, .. } = &*self.extension.listing;
+        let Listing { catalogue, settled_at, .. } = &*self.listing;
         MarketRow {
             summary: self.summary(),
             event,
@@ -75,7 +75,7 @@ impl Market {
 
     /// A period that includes the first or the latest payout, if the market has recorded one.
     pub(crate) fn payout_period(&self, first: bool) -> Option<RangeInclusive<u64>> {
-        let listing = &self.extension.listing;
+        let listing = &self.listing;
         let end = if first { listing.first_settled_at } else { listing.settled_at };
         Some(listing.closed_at?..=end.unwrap_or(u64::MAX))
     }
@@ -100,7 +100,7 @@ impl Market {
         definition.name = update.name.unwrap_or(definition.name);
         definition.event_name = update.event_name.unwrap_or(definition.event_name);
         definition.start = update.start.unwrap_or(definition.start);
-        let catalogue = &mut self.extension.listing.catalogue;
+        let catalogue = &mut self.listing.catalogue;
         let market_time = update.market_time.unwrap_or(catalogue.market_time);
         let is_changed = definition != self.definition || market_time != catalogue.market_time;
         (self.definition, catalogue.market_time) = (definition, market_time);
@@ -135,7 +135,7 @@ impl Market {
 
     /// Each reason arises once for a runner, so orders need not store the time.
     pub(super) fn lapsed_at(&self, reason: LapseReason, runner: RunnerId) -> Option<u64> {
-        let listing = &self.extension.listing;
+        let listing = &self.listing;
         match reason {
             LapseReason::TurnedInPlay => listing.in_play_at,
             LapseReason::RunnerRemoved => listing.removed_at.get(&runner).copied(),
@@ -145,8 +145,8 @@ impl Market {
     }
 
     pub(super) fn raise_version(&mut self, now: u64) {
-        if self.is_extended() {
-            self.extension.version += 1;
+        if self.has_details() {
+            self.version += 1;
             self.note_times(now);
         }
     }
@@ -155,7 +155,7 @@ impl Market {
     pub(super) fn note_times(&mut self, now: u64) {
         let is_closed = self.status == MarketStatus::Closed;
         let is_paid = is_closed && !self.settling();
-        let listing = &mut self.extension.listing;
+        let listing = &mut self.listing;
         listing.in_play_at = listing.in_play_at.or(self.in_play.then_some(now));
         listing.closed_at = listing.closed_at.or(is_closed.then_some(now));
         listing.settled_at = is_paid.then_some(now);
@@ -163,9 +163,9 @@ impl Market {
     }
 
     pub(super) fn note_removal(&mut self, runner: u16, fills: Chunks<Fill>, now: u64) {
-        if self.is_extended() {
-            self.extension.listing.removed_at.insert(self.runners[usize::from(runner)].id, now);
-            self.extension.void_fills.insert(runner, fills);
+        if self.has_details() {
+            self.listing.removed_at.insert(self.runners[usize::from(runner)].id, now);
+            self.void_fills.insert(runner, fills);
         }
     }
 }

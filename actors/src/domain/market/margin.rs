@@ -121,11 +121,11 @@ impl Market {
     }
 
     pub(super) fn removals_left(&self) -> Removals {
-        self.supplement.scales_reserve.then(|| self.live.saturating_sub(1))
+        self.scales_reserve.then(|| self.live.saturating_sub(1))
     }
 
     pub(super) fn exposure_of(&self, account: &Account) -> Minor {
-        self.margin_rule().margin(&account.positions, &account.stakes).max(self.supplement.delays.floor(account.id))
+        self.margin_rule().margin(&account.positions, &account.stakes).max(self.delays.floor(account.id))
     }
 
     /// Derives every account's stakes from the fills, and the unmatched and delayed orders.
@@ -138,13 +138,13 @@ impl Market {
         }
         let removals = self.removals_left();
         let unmatched = self.orders.iter().map(|order| (order.account, order.resize(Minor::ZERO, order.remaining())));
-        for (account, resize) in unmatched.chain(self.supplement.delays.claims()) {
+        for (account, resize) in unmatched.chain(self.delays.claims()) {
             resize.apply_to(&mut self.accounts.at_mut(account as usize).stakes, removals);
         }
         let fills = self.runners.iter().zip(0..).flat_map(|(runner, number)| {
             runner.fills.iter().zip(0..).map(move |(fill, position)| (fill, (number, position)))
         });
-        for (fill, _) in fills.filter(|(_, id)| !self.supplement.restatements.is_void(*id)) {
+        for (fill, _) in fills.filter(|(_, id)| !self.restatements.is_void(*id)) {
             for order in [fill.back, fill.lay].map(|number| &self.orders[number.0 as usize]) {
                 let stakes = &mut self.accounts.at_mut(order.account as usize).stakes;
                 stakes.add_fill(order.runner, order.side, fill.price, fill.stake, removals);

@@ -6,7 +6,7 @@ use stakehold_raft::plain;
 
 use super::{Market, orders::HOUSE};
 use crate::domain::{
-    records::{self, FillKind},
+    reads::fills::{self, FillKind},
     trading::book::OrderNo,
     types::{Minor, OrderId, Side},
 };
@@ -75,12 +75,12 @@ impl Market {
 
     /// False for a market that an older format has filed.
     pub(super) fn knows_matches(&self) -> bool {
-        !self.is_filed() || self.supplement.restatements.packed.next.0 == u16::MAX
+        !self.is_filed() || self.restatements.packed.next.0 == u16::MAX
     }
 
     /// The matches that are not void, at their present prices.
     pub(super) fn standing_matches(&self) -> impl Iterator<Item = Matched> {
-        let Packed { bytes, mask, .. } = &self.supplement.restatements.packed;
+        let Packed { bytes, mask, .. } = &self.restatements.packed;
         let mut rest = if self.is_filed() { &bytes[..] } else { &[] };
         let unpacked = std::iter::from_fn(move || {
             let matched: Matched;
@@ -91,7 +91,7 @@ impl Market {
             true => Matched { price: self.reduced(matched.id(), matched.original_price, None), ..matched },
             false => matched,
         });
-        let restatements = &self.supplement.restatements;
+        let restatements = &self.restatements;
         repriced
             .chain(self.matches_from((0, 0)))
             .filter(|matched| {
@@ -124,10 +124,10 @@ impl Market {
     }
 
     /// The customers' sides of a match, as the journal recorded them.
-    pub(super) fn records_of(&self, matched: Matched) -> impl Iterator<Item = records::Fill> {
+    pub(super) fn records_of(&self, matched: Matched) -> impl Iterator<Item = fills::Fill> {
         matched.sides().filter_map(move |(side, party)| {
             let (account, order) = party?;
-            Some(records::Fill {
+            Some(fills::Fill {
                 account: self.accounts[account as usize].id,
                 market: self.id,
                 runner: self.runners[usize::from(matched.runner)].id,

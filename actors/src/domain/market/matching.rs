@@ -35,7 +35,7 @@ impl Market {
 
     /// Matches an incoming order against these offers.
     pub(super) fn cross(&mut self, taker: OrderNo, offers: Offers, out: &mut Changes) {
-        if self.extension.house.is_some()
+        if self.house.is_some()
             && let Some(route) = self.route(Taker { offers, ..self.order_ref(taker).into() })
         {
             self.follow(taker, route, out);
@@ -196,8 +196,7 @@ impl Market {
         for &number in &out.touched.accounts {
             let set_aside = self.set_aside(self.accounts[number as usize].id);
             let account = self.accounts.at_mut(number as usize);
-            let exposure =
-                rule.margin(&account.positions, &account.stakes).max(self.supplement.delays.floor(account.id));
+            let exposure = rule.margin(&account.positions, &account.stakes).max(self.delays.floor(account.id));
             let excess = account.margin - exposure;
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);

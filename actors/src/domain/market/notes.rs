@@ -45,18 +45,18 @@ impl From<ShortTime> for u64 {
 
 impl Market {
     pub(super) fn note(&self, order: OrderNo) -> Note {
-        if self.is_extended() { self.extension.notes[order.0 as usize] } else { Note::default() }
+        if self.has_details() { self.notes[order.0 as usize] } else { Note::default() }
     }
 
     pub(super) fn note_order(&mut self) {
-        if self.is_extended() {
-            self.extension.notes.push(Note::default());
+        if self.has_details() {
+            self.notes.push(Note::default());
         }
     }
 
     pub(super) fn note_withdrawal(&mut self, order: OrderNo, how: WithdrawReason, now: u64) {
-        if self.is_extended() {
-            let note = self.extension.notes.at_mut(order.0 as usize);
+        if self.has_details() {
+            let note = self.notes.at_mut(order.0 as usize);
             match how {
                 WithdrawReason::Cancelled => note.cancelled_at = now.into(),
                 WithdrawReason::Lapsed(reason) => note.lapse_reason = Some(reason),
@@ -65,8 +65,8 @@ impl Market {
     }
 
     pub(super) fn note_fill(&mut self, fill: FillNo, now: u64) {
-        if self.is_extended() {
-            self.extension.last_match_at = Some(now);
+        if self.has_details() {
+            self.last_match_at = Some(now);
             // The sequence advances when the operation ends.
             self.link_fill(fill).sequence = self.sequence + 1;
         }
@@ -74,10 +74,10 @@ impl Market {
 
     /// Derives the notes' skipped fields again, after a restore or a change of the fills' prices.
     pub(super) fn relink_fills(&mut self) {
-        if !self.is_extended() {
+        if !self.has_details() {
             return;
         }
-        for note in self.extension.notes.iter_mut() {
+        for note in self.notes.iter_mut() {
             *note = Note { last_fill: 0, rounded_off: 0, price_reduced: false, ..*note };
         }
         for runner in 0..self.runners.len() as u16 {
@@ -90,10 +90,10 @@ impl Market {
     pub(super) fn link_fill(&mut self, FillNo { runner, position }: FillNo) -> &mut Fill {
         let fill = self.fills_on(runner)[position as usize];
         let (earlier, is_reduced) = (self.note(fill.maker()).last_fill, fill.price != self.original_price(&fill));
-        let is_void = self.supplement.restatements.is_void((runner, position));
-        let stake = self.supplement.restatements.stake_of((runner, position), fill.stake);
+        let is_void = self.restatements.is_void((runner, position));
+        let stake = self.restatements.stake_of((runner, position), fill.stake);
         for order in fill.orders() {
-            let note = self.extension.notes.at_mut(order.0 as usize);
+            let note = self.notes.at_mut(order.0 as usize);
             note.last_fill = position + 1;
             if !is_void {
                 note.rounded_off = note.rounded_off.saturating_add((stake.times(fill.price) % 100) as u32);
@@ -125,7 +125,7 @@ impl Market {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{listing::validation::TIME_MAX, types::Minor};
+    use crate::domain::types::{Minor, validation::TIME_MAX};
 
     /// Every fill completes an order, so there is at most one per order.
     #[test]

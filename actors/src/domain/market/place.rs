@@ -10,7 +10,7 @@ use super::{
     route::{Offers, Taker},
 };
 use crate::domain::{
-    format::MARKET_SAFEGUARDS,
+    rules::Rules,
     trading::{book::OrderNo, ladder::Tick},
     types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Refusal, Side},
 };
@@ -123,8 +123,7 @@ impl Market {
         if old.flags.has(Flags::POST_ONLY) && self.would_match(Taker { limit: tick, size, ..old.into() }) {
             return Err(Refusal::WouldMatch);
         }
-        if old.side == Side::Lay
-            && self.rounds_away(request.account, old.runner, tick, size, Offers::All, MARKET_SAFEGUARDS)
+        if old.side == Side::Lay && self.rounds_away(request.account, old.runner, tick, size, Offers::All, &Rules::ALL)
         {
             return Err(Refusal::InvalidProfitRatio);
         }
@@ -150,7 +149,7 @@ impl Market {
     }
 
     /// Keeps an order post-only across replacements. The cell calls this separately, because older
-    /// [formats](crate::domain::format::STAYS_POST_ONLY) do not store the flag.
+    /// [formats](crate::domain::rules::Rules::stays_post_only) do not store the flag.
     pub fn stay_post_only(&mut self, order: OrderId) {
         if let Some(number) = self.order_number(order) {
             self.order_mut(number).flags.set(Flags::POST_ONLY);

@@ -1,4 +1,4 @@
-//! The work of [cross-matching plans](super::route), counted in the resting orders that they copy, and the rules that
+//! The work of [cross-matching plans](crate::domain::market::route), counted in the resting orders that they copy, and the rules that
 //! bound it.
 
 use std::cell::OnceCell;
@@ -8,9 +8,13 @@ use super::{
     route::{MAKERS_MAX, Offers},
 };
 use crate::domain::{
-    command::{Action, Instruction},
-    format,
-    ordering::{batch::NewOrder, cash_out::HEDGES_MAX, starting_price::OrderType},
+    ordering::{
+        batch::NewOrder,
+        cash_out::HEDGES_MAX,
+        instruction::{Action, Instruction},
+        starting_price::OrderType,
+    },
+    rules::Rules,
     trading::{book::opposite, ladder::Tick},
     types::{Minor, OrderRequest, RunnerId, Side},
 };
@@ -42,7 +46,7 @@ impl Market {
 
     /// An estimate of each instruction's plans. Empty without cross-matching.
     pub(crate) fn plan_sizes(&self, instructions: &[Instruction], book: Assumed) -> Vec<usize> {
-        if self.extension.house.is_none() {
+        if self.house.is_none() {
             return Vec::new();
         }
         let (counts, runners) = ([OnceCell::new(), OnceCell::new()], self.runners.len());
@@ -73,14 +77,19 @@ impl Market {
     }
 
     /// Whether the order must be funded before its offers are looked at.
-    pub(crate) fn is_funded_first(&self, order: &OrderRequest, format: u16) -> bool {
-        order.fill_or_kill && self.extension.house.is_some() && format >= format::BOUNDED_WORK
+    pub(crate) fn is_funded_first(&self, order: &OrderRequest, rules: &Rules) -> bool {
+        order.fill_or_kill && self.house.is_some() && rules.bounded_work
     }
 
     /// What such an order lacks beyond `funded`, if it is otherwise valid.
-    pub(crate) fn shortfall_before_plan(&self, instruction: &Instruction, funded: Minor, format: u16) -> Option<Minor> {
+    pub(crate) fn shortfall_before_plan(
+        &self,
+        instruction: &Instruction,
+        funded: Minor,
+        rules: &Rules,
+    ) -> Option<Minor> {
         let Action::Place(order) = instruction.action() else { return None };
-        if !self.is_funded_first(order, format) {
+        if !self.is_funded_first(order, rules) {
             return None;
         }
         let checked = self.accepts_orders().and_then(|()| self.check_limit_order(order, Offers::Direct)).ok()?;

@@ -23,7 +23,7 @@ impl Market {
             (0, _) => {
                 prefetch::value(&*self.by_runner_id);
                 self.orders.prefetch_end();
-                self.extension.notes.prefetch_end();
+                self.notes.prefetch_end();
             }
             (1, Some(runner)) => prefetch::value(runner),
             (2, Some(runner)) => {
@@ -34,7 +34,7 @@ impl Market {
             (3, Some(runner)) => limit().into_iter().for_each(|limit| runner.book.prefetch_queues(order.side, limit)),
             (4, Some(runner)) => maker(runner).into_iter().for_each(|OrderNo(at)| {
                 self.orders.prefetch(at as usize);
-                self.extension.notes.prefetch(at as usize);
+                self.notes.prefetch(at as usize);
             }),
             (5, Some(runner)) => {
                 maker(runner).into_iter().for_each(|maker| self.accounts.prefetch(self.order_ref(maker).account));
@@ -51,7 +51,7 @@ impl Market {
             later.stakes.prefetch();
             for OrderNo(at) in later.resting.iter().rev().take(RESTING_AHEAD) {
                 self.orders.prefetch(at as usize);
-                self.extension.notes.prefetch(at as usize);
+                self.notes.prefetch(at as usize);
             }
         }
     }

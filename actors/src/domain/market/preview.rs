@@ -1,11 +1,13 @@
-//! What a [correction](super::correct) would do to the market's accounts and to the house.
+//! What a [correction](crate::domain::market::correct) would do to the market's accounts and to the house.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Changes, Market, Plan, correct::Change, matched::Matched};
 use crate::domain::{
-    oversight::corrections::{Hedge, Impact, Preview},
-    records::FillKind,
+    reads::{
+        corrections::{Hedge, Impact, Preview},
+        fills::FillKind,
+    },
     trading::{book::opposite, position::Positions},
     types::{AccountId, Minor, OrderId},
 };
@@ -38,7 +40,7 @@ impl Market {
     /// What the house gains by its side of the cross-matches, in its worst and in its best result.
     pub(crate) fn house_gain(&self, plan: &Plan) -> (Minor, Minor) {
         let Some(net) = self.payoff() else { return self.gains_by_index(plan).remove(&None).unwrap_or_default() };
-        let before = self.extension.house.as_ref().map(|house| house.positions.clone()).unwrap_or_default();
+        let before = self.house.as_ref().map(|house| house.positions.clone()).unwrap_or_default();
         let mut after = before.clone();
         for change in &plan.changes {
             change

@@ -1,5 +1,5 @@
 //! Reconciliation: one [auction](crate::domain::trading::auction) per runner, each in a step of its own, matches the
-//! [waiting orders](super::sp_orders) with each other and with the book.
+//! [waiting orders](crate::domain::market::sp_orders) with each other and with the book.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ pub(super) struct AuctionResult {
     pub at: u64,
     /// The step's feed sequence, which identifies its fills.
     pub sequence: u64,
-    /// The previous [`last_fill`](super::notes::Note::last_fill) of each order that was partly matched before.
+    /// The previous [`last_fill`](crate::domain::market::notes::Note::last_fill) of each order that was partly matched before.
     pub earlier_fills: BTreeMap<OrderNo, u32>,
 }
 
@@ -121,26 +121,26 @@ impl Market {
     }
 
     pub(super) fn actual_prices(&self) -> BTreeMap<RunnerId, u32> {
-        let results = self.extension.sp.iter().filter(|sp| sp.phase == Phase::Done).flat_map(|sp| sp.results.values());
+        let results = self.sp.iter().filter(|sp| sp.phase == Phase::Done).flat_map(|sp| sp.results.values());
         results.filter_map(|result| Some((result.view.runner, result.view.actual?))).collect()
     }
 
     pub(super) fn auction_on(&self, runner: u16) -> Option<&AuctionResult> {
-        self.extension.sp.as_ref()?.results.get(&runner)
+        self.sp.as_ref()?.results.get(&runner)
     }
 
     /// The auction that made this fill, if one did.
     pub(super) fn auction_of(&self, fill: &Fill) -> Option<&AuctionResult> {
-        self.extension.sp.as_ref()?;
+        self.sp.as_ref()?;
         self.auction_on(self.order_ref(fill.maker()).runner).filter(|result| result.sequence == fill.sequence)
     }
 
     fn phase(&self) -> Option<Phase> {
-        self.extension.sp.as_ref().map(|sp| sp.phase)
+        self.sp.as_ref().map(|sp| sp.phase)
     }
 
     fn set_phase(&mut self, phase: Phase) {
-        self.extension.sp.iter_mut().for_each(|sp| sp.phase = phase);
+        self.sp.iter_mut().for_each(|sp| sp.phase = phase);
     }
 
     fn run_auction(&mut self, runner: u16, out: &mut Changes) {
@@ -172,7 +172,7 @@ impl Market {
             earlier_fills: links.filter(|(_, last_fill)| *last_fill != 0).collect(),
         };
         out.touched.starting_prices = true;
-        if let Some(sp) = &mut self.extension.sp {
+        if let Some(sp) = &mut self.sp {
             sp.matched += matched;
             sp.results.insert(runner, result);
         }
@@ -224,7 +224,7 @@ impl Market {
         order.lapsed = if is_sp_lay { Minor::ZERO } else { (order.lapsed - stake).or_zero() };
         order.size = order.matched + order.cancelled + order.lapsed;
         if order.lapsed == Minor::ZERO {
-            self.extension.notes.at_mut(number.0 as usize).lapse_reason = None;
+            self.notes.at_mut(number.0 as usize).lapse_reason = None;
         }
         self.add_to_position(number, stake, price);
     }

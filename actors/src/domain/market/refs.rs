@@ -31,14 +31,14 @@ impl Market {
         if refs.is_empty() {
             return;
         }
-        let table = self.extension.refs.get_or_insert_default();
+        let table = self.refs.get_or_insert_default();
         let strategy = refs.strategy_ref.as_ref().map(|name| table.strategies.intern(name));
         let order = OrderNo(self.orders.len() as u32 - 1);
         table.rows.push(Row { order, order_ref: refs.order_ref.clone(), strategy });
     }
 
     pub(crate) fn refs_of(&self, order: OrderNo) -> OrderRefs {
-        self.extension.refs.as_ref().and_then(|table| table.get(order)).unwrap_or_default()
+        self.refs.as_ref().and_then(|table| table.get(order)).unwrap_or_default()
     }
 }
 

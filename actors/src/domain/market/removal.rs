@@ -5,9 +5,9 @@ use stakehold_raft::reached;
 
 use super::{Changes, Market, matching::WithdrawReason, orders::Flags, restatements::Removal};
 use crate::domain::{
-    format,
     listing::options::NonRunners,
     ordering::order_details::LapseReason,
+    rules::Rules,
     trading::{
         position::liability,
         settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_place_price, reduced_price},
@@ -22,14 +22,9 @@ impl Market {
     ///
     /// # Errors
     /// The market is closed or reconciling, allows no removal, has no such runner, or the factor is not below 100 %.
-    pub fn remove_runner(&mut self, runner: RunnerId, factor: u32, out: &mut Changes) -> Result<(), Refusal> {
-        self.remove_runner_in(format::NEWEST, runner, factor, out)
-    }
-
-    /// As [`Market::remove_runner`], by the rules of a cell's format.
-    pub(crate) fn remove_runner_in(
+    pub fn remove_runner(
         &mut self,
-        format: u16,
+        rules: &Rules,
         runner: RunnerId,
         factor: u32,
         out: &mut Changes,
@@ -53,8 +48,8 @@ impl Market {
         }
         self.epoch += 1;
         self.drop_claims();
-        if format >= format::MARKET_SAFEGUARDS {
-            self.supplement.factors.push(factor);
+        if rules.market_safeguards {
+            self.factors.push(factor);
             let fills = self.runners.iter().map(|runner| runner.fills.len() as u32).collect();
             self.restatements_mut().removals.push(Removal { runner: number, fills });
         }
@@ -70,7 +65,7 @@ impl Market {
         });
         self.void_runner(number, factor, out);
         let is_place = self.definition.winners > 1;
-        if is_place && format >= format::PLACE_REDUCTION {
+        if is_place && rules.place_reduction {
             self.reduce_prices(|price| reduced_place_price(price, factor), out);
         } else if is_place || factor >= SMALL_FACTOR {
             self.reduce_prices(|price| reduced_price(price, factor), out);
@@ -104,7 +99,7 @@ impl Market {
     fn reduce_prices(&mut self, reduce: impl Fn(u32) -> u32, out: &mut Changes) {
         for (runner, number) in self.runners.iter_mut().zip(0..) {
             for (fill, position) in runner.fills.iter_mut().zip(0..) {
-                if self.supplement.restatements.is_void((number, position)) {
+                if self.restatements.is_void((number, position)) {
                     continue;
                 }
                 let reduced = reduce(fill.price);

@@ -1,4 +1,4 @@
-//! What a market remembers for and from [corrections](super::correct), and how that changes a read of filed orders.
+//! What a market remembers for and from [corrections](crate::domain::market::correct), and how that changes a read of filed orders.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Market, matched::Packed};
 use crate::domain::{
-    archive::filed_details::UnsettledBet,
+    reads::bet_result::UnsettledBet,
     trading::settlement::{SMALL_FACTOR, reduced_place_price, reduced_price},
     types::{Minor, OrderId, OrderView},
 };
@@ -58,17 +58,17 @@ impl Restatements {
 
 impl Market {
     pub(super) fn restatements_mut(&mut self) -> &mut Restatements {
-        Arc::make_mut(&mut self.supplement.restatements)
+        Arc::make_mut(&mut self.restatements)
     }
 
     /// Whether it is known which fills each removal has reduced.
     pub(super) fn knows_removals(&self) -> bool {
-        self.supplement.restatements.removals.len() + usize::from(self.live) == self.runners.len()
+        self.restatements.removals.len() + usize::from(self.live) == self.runners.len()
     }
 
     /// A match's price after all removals. `corrected` is a removed runner's index with another factor.
     pub(super) fn reduced(&self, (runner, position): (u16, u32), price: u32, corrected: Option<(u16, u32)>) -> u32 {
-        let removals = self.supplement.restatements.removals.iter();
+        let removals = self.restatements.removals.iter();
         let later = removals.filter(|removal| removal.fills.get(usize::from(runner)).is_none_or(|end| position < *end));
         later.fold(price, |price, removal| {
             let corrected = corrected.filter(|(runner, _)| *runner == removal.runner).map(|(_, factor)| factor);
@@ -86,18 +86,18 @@ impl Market {
 
     /// Whether filed orders must be [restated](Self::restate).
     pub(crate) fn has_restated(&self) -> bool {
-        !self.supplement.restatements.orders.is_empty()
+        !self.restatements.orders.is_empty()
     }
 
     pub(crate) fn restate(&self, order: &mut OrderView) {
-        if let Some(amounts) = self.supplement.restatements.orders.get(&order.order) {
+        if let Some(amounts) = self.restatements.orders.get(&order.order) {
             order.voided += order.matched - amounts.matched;
             (order.matched, order.matched_value) = (amounts.matched, amounts.value.into());
         }
     }
 
     pub(crate) fn restate_bet(&self, UnsettledBet { detail, rounded_off }: &mut UnsettledBet) {
-        let restatements = &self.supplement.restatements;
+        let restatements = &self.restatements;
         let known = restatements.orders.get(&detail.order.order).zip(self.runner_number(detail.order.runner));
         let Some((amounts, runner)) = known else { return };
         self.restate(&mut detail.order);

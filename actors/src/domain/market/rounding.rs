@@ -9,7 +9,7 @@ use super::{
     route::{Offers, Taker},
 };
 use crate::domain::{
-    format,
+    rules::Rules,
     trading::ladder::Tick,
     types::{AccountId, Minor, OrderId, OrderRequest, Refusal, Side},
 };
@@ -19,11 +19,11 @@ impl Market {
     ///
     /// # Errors
     /// `INVALID_PROFIT_RATIO`, unless the order also breaks an earlier rule.
-    pub fn check_rounding(&self, order: &OrderRequest, format: u16) -> Result<(), Refusal> {
+    pub fn check_rounding(&self, order: &OrderRequest, rules: &Rules) -> Result<(), Refusal> {
         match (order.side, self.runner_number(order.runner), Tick::of_price(order.price)) {
             (Side::Lay, Some(runner), Some(tick))
                 if self.is_size_of_new_order(order.size, tick)
-                    && self.rounds_away(order.account, runner, tick, order.size, Offers::All, format) =>
+                    && self.rounds_away(order.account, runner, tick, order.size, Offers::All, rules) =>
             {
                 self.check(order)?;
                 Err(Refusal::InvalidProfitRatio)
@@ -36,12 +36,12 @@ impl Market {
     ///
     /// # Errors
     /// As for [`check_rounding`](Self::check_rounding).
-    pub fn check_rounding_of_move(&self, request: &ReplaceRequest, format: u16) -> Result<(), Refusal> {
+    pub fn check_rounding_of_move(&self, request: &ReplaceRequest, rules: &Rules) -> Result<(), Refusal> {
         let old = self.own_resting(request.account, request.order).map(|number| self.order_ref(number));
         match (old, Tick::of_price(request.price)) {
             (Ok(old), Some(tick))
                 if old.side == Side::Lay
-                    && self.rounds_away(request.account, old.runner, tick, old.remaining(), Offers::All, format) =>
+                    && self.rounds_away(request.account, old.runner, tick, old.remaining(), Offers::All, rules) =>
             {
                 self.check_replacement(request)?;
                 Err(Refusal::InvalidProfitRatio)
@@ -59,9 +59,9 @@ impl Market {
         account: AccountId,
         order: OrderId,
         by: Minor,
-        format: u16,
+        rules: &Rules,
     ) -> Result<(), Refusal> {
-        if format < format::NO_WAY_AROUND_ROUNDING {
+        if !rules.no_way_around_rounding {
             return Ok(());
         }
         let order = self.allows_changes().and_then(|()| self.own_resting(account, order));
@@ -81,14 +81,14 @@ impl Market {
         limit: Tick,
         size: Minor,
         offers: Offers,
-        format: u16,
+        rules: &Rules,
     ) -> bool {
         // A lay this large passes even at 1.01, so the book need not be read.
         let is_large = i128::from(size.0) >= 100 * ROUNDING_LOSS_DIVISOR;
-        if is_large || format < format::NO_GAIN_BY_ROUNDING {
+        if is_large || !rules.no_gain_by_rounding {
             return false;
         }
-        let passes_own = format >= format::NO_WAY_AROUND_ROUNDING;
+        let passes_own = rules.no_way_around_rounding;
         let own = self.account_number(layer).filter(|_| passes_own);
         let lowest = self.offered_to(own, runner, Side::Lay, limit).next();
         let route = self.route(Taker { account: own, runner, side: Side::Lay, limit, size, offers });

@@ -108,7 +108,7 @@ impl Market {
 
     pub(super) fn reaches_virtual_price(&self, runner: u16, side: Side, limit: Tick) -> bool {
         let best = self.other_books(runner).map(|book| book.best(side).map(Tick::price));
-        self.extension.house.is_some() && virtual_price(side, best).is_some_and(|tick| accepts(side, limit, tick))
+        self.house.is_some() && virtual_price(side, best).is_some_and(|tick| accepts(side, limit, tick))
     }
 
     fn other_runners(&self, Taker { account, runner, side, .. }: Taker) -> OtherRunners {

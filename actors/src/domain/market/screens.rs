@@ -31,6 +31,6 @@ impl Market {
             levels.truncate(depth.unwrap_or(u32::MAX) as usize);
         }
         let traded = self.runners.iter().filter(|_| with_traded).map(|runner| self.traded(runner.id)).collect();
-        DepthView { book, version: self.version(), last_match_at: self.extension.last_match_at, traded }
+        DepthView { book, version: self.version(), last_match_at: self.last_match_at, traded }
     }
 }

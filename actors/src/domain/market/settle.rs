@@ -17,7 +17,6 @@ use super::{
     orders::{Account, Settled},
 };
 use crate::domain::{
-    format::RESULTS_REST,
     ordering::order_details::LapseReason,
     reads::cleared::ClearedAmounts,
     trading::{
@@ -139,7 +138,7 @@ impl Market {
         let (Some(net), line_results) = (self.payoff(), self.line_results()) else { return };
         for number in (self.accounts_paid()..self.accounts.len()).take(max_accounts) {
             let Account { id, margin, ref positions, .. } = self.accounts[number];
-            if !net(positions).is_positive() || self.supplement.holds.contains_key(&id) {
+            if !net(positions).is_positive() || self.holds.contains_key(&id) {
                 continue;
             }
             let staked = match &line_results {
@@ -202,7 +201,7 @@ impl Market {
         progress.next = end as u32;
         let finished = end == self.accounts.len();
         if finished {
-            if let Some(house) = &mut self.extension.house {
+            if let Some(house) = &mut self.house {
                 self.settlement.clearing -= house.settle(progress.shares.as_ref(), out);
             }
             self.close_clearing(out);
@@ -233,13 +232,13 @@ impl Market {
         if !self.settlement.finalised {
             self.settlement.finalised = true;
             self.sequence += 1;
-            self.extension.version += u64::from(self.is_extended());
+            self.version += u64::from(self.has_details());
             self.accounts = Accounts::default();
             // Only filed orders that must be restated need anything of it.
             if self.has_restated() {
                 self.restatements_mut().packed = Default::default();
             } else {
-                self.supplement.restatements = Default::default();
+                self.restatements = Default::default();
             }
             self.drop_bets();
         }
@@ -249,7 +248,7 @@ impl Market {
     /// Drops the orders and fills of a market that is paid out, and keeps what a correction needs.
     pub(crate) fn drop_filed_bets(&mut self) {
         assert!(self.settlement.version > 0 && !self.settling(), "market {} is not paid out", self.id);
-        self.extension.is_filed = true;
+        self.is_filed = true;
         for account in self.accounts.iter_mut() {
             (account.latest, account.orders, account.stakes, account.resting) = Default::default();
         }
@@ -259,7 +258,8 @@ impl Market {
     fn drop_bets(&mut self) {
         self.orders = Chunks::default();
         self.lookups = Lookups::default();
-        self.extension.drop_bets();
+        (self.notes, self.void_fills, self.refs) = Default::default();
+        self.sp.iter_mut().for_each(|sp| sp.drop_bets());
         for runner in &mut self.runners {
             runner.fills = Chunks::default();
             runner.book = Book::default();
@@ -302,7 +302,7 @@ impl Market {
 
     fn check_result(&self, result: MarketResult) -> Result<(MarketResult, Option<Shares>), Refusal> {
         if self.definition.has_lines() && result != MarketResult::Void {
-            let fractions = self.definition.line_fractions(&result, self.supplement.format >= RESULTS_REST);
+            let fractions = self.definition.line_fractions(&result, self.rules.results_rest);
             return Ok((MarketResult::Fractions(fractions.ok_or(Refusal::InvalidResult)?), None));
         }
         self.shares(&result).map(|shares| (result, shares))
@@ -344,7 +344,7 @@ impl Market {
             MarketResult::FinishingOrder(order) => (MarketResult::Fractions(self.fractions_of(&order)), order),
             result => (result, Vec::new()),
         };
-        self.supplement.finishing_order = order;
+        self.finishing_order = order;
         let was_void = self.settlement.is_void();
         self.settlement.result = Some(result);
         self.settlement.version += 1;
@@ -355,7 +355,7 @@ impl Market {
     /// Posts the rounding remainder to the house. It is never negative, and below one unit per account.
     fn close_clearing(&mut self, out: &mut Changes) {
         let left = std::mem::take(&mut self.settlement.clearing);
-        let accounts = self.accounts.len() as i64 + i64::from(self.extension.house.is_some());
+        let accounts = self.accounts.len() as i64 + i64::from(self.house.is_some());
         assert!((0..accounts.max(1)).contains(&left.0), "I5: {accounts} floors cannot leave {left}");
         self.settlement.rounding = left;
         out.rounding += left;

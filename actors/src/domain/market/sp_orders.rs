@@ -1,5 +1,5 @@
 //! The orders that wait for a starting price: SP orders, and resting orders with persistence `MARKET_ON_CLOSE`.
-//! [`reconcile`](super::reconcile) matches them.
+//! [`reconcile`](crate::domain::market::reconcile) matches them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,7 +66,7 @@ impl Order {
 
 impl Market {
     pub fn starting_prices(&self) -> StartingPrices {
-        let runners = (0..self.runners.len() as u16).filter(|_| self.extension.sp.is_some());
+        let runners = (0..self.runners.len() as u16).filter(|_| self.sp.is_some());
         let runners = runners.map(|runner| match self.auction_on(runner) {
             Some(result) => result.view.clone(),
             None => self.projection(runner, self.auction(runner).estimate()),
@@ -81,12 +81,12 @@ impl Market {
 
     /// `None` unless the order was placed at the starting price.
     pub fn sp_terms(&self, order: OrderId) -> Option<SpTerms> {
-        self.extension.sp.as_ref()?;
+        self.sp.as_ref()?;
         self.sp_terms_of(self.order_number(order)?)
     }
 
     pub(crate) fn sp_terms_of(&self, order: OrderNo) -> Option<SpTerms> {
-        let liabilities = &self.extension.sp.as_ref()?.liabilities;
+        let liabilities = &self.sp.as_ref()?.liabilities;
         let (_, liability) = liabilities[liabilities.find_sorted(&order, |(order, _)| *order)?];
         Some(self.order_ref(order).sp_terms(liability))
     }
@@ -131,35 +131,31 @@ impl Market {
 
     /// Oldest first.
     pub(super) fn waiting_on(&self, runner: u16) -> impl Iterator<Item = (OrderNo, &Order)> {
-        let waiting = self.extension.sp.iter().flat_map(move |sp| &sp.waiting[usize::from(runner)]);
+        let waiting = self.sp.iter().flat_map(move |sp| &sp.waiting[usize::from(runner)]);
         waiting.map(|number| (*number, self.order_ref(*number)))
     }
 
     /// The account's waiting SP orders from `first` on, oldest first.
     pub(super) fn sp_orders_since(&self, account: u32, first: OrderNo) -> impl Iterator<Item = OrderNo> {
-        let own = self
-            .extension
-            .sp
-            .iter()
-            .flat_map(move |sp| sp.by_account.range((account, first)..(account + 1, OrderNo(0))));
+        let own = self.sp.iter().flat_map(move |sp| sp.by_account.range((account, first)..(account + 1, OrderNo(0))));
         own.map(|(_, order)| *order)
     }
 
     pub(crate) fn awaits_starting_prices(&self) -> bool {
-        self.reconciling() || self.extension.sp.as_ref().is_some_and(|sp| !sp.by_account.is_empty())
+        self.reconciling() || self.sp.as_ref().is_some_and(|sp| !sp.by_account.is_empty())
     }
 
     /// Whether an auction now would take a starting-price order, or one that is `MARKET_ON_CLOSE`.
     pub(crate) fn has_orders_for_auction(&self) -> bool {
-        self.extension.sp.as_ref().is_some_and(|sp| sp.waiting.iter().any(|orders| !orders.is_empty()))
+        self.sp.as_ref().is_some_and(|sp| sp.waiting.iter().any(|orders| !orders.is_empty()))
     }
 
     pub(super) fn matched_at_sp(&self) -> Minor {
-        self.extension.sp.as_ref().map_or(Minor::ZERO, |sp| sp.matched)
+        self.sp.as_ref().map_or(Minor::ZERO, |sp| sp.matched)
     }
 
     pub(super) fn accepts_sp(&self, account: AccountId, runner: u16) -> Result<(), Refusal> {
-        let sp = self.extension.sp.as_ref().filter(|sp| sp.phase == Phase::Pending);
+        let sp = self.sp.as_ref().filter(|sp| sp.phase == Phase::Pending);
         let sp = sp.ok_or(Refusal::StartingPriceNotAvailable)?;
         let own = self.account_number(account).and_then(|account| sp.counts.get(&(account, runner)));
         let has_room =
@@ -183,14 +179,14 @@ impl Market {
 
     /// Keeps the liability of the SP order that was just recorded.
     pub(super) fn note_sp_order(&mut self, number: OrderNo) {
-        if let Some(sp) = &mut self.extension.sp {
+        if let Some(sp) = &mut self.sp {
             sp.liabilities.push((number, self.orders[number.0 as usize].size));
         }
     }
 
     /// Must follow every change of an order whose persistence is or was `MARKET_ON_CLOSE`.
     pub(super) fn index_waiting(&mut self, number: OrderNo, out: &mut Changes) {
-        let (Some(sp), order) = (&mut self.extension.sp, &self.orders[number.0 as usize]) else { return };
+        let (Some(sp), order) = (&mut self.sp, &self.orders[number.0 as usize]) else { return };
         let waiting = &mut sp.waiting[usize::from(order.runner)];
         let count = sp.counts.entry((order.account, order.runner)).or_default();
         if order.persistence == Persistence::MarketOnClose && order.remaining().is_positive() {
@@ -229,7 +225,7 @@ impl Market {
 
     /// As [`Market::withdraw_all`], for the waiting SP orders.
     pub(super) fn withdraw_sp_orders(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<WithdrawReason>) {
-        let Some(sp) = &self.extension.sp else { return };
+        let Some(sp) = &self.sp else { return };
         for (_, number) in sp.by_account.clone() {
             if let Some(how) = which(self.order_ref(number)) {
                 self.withdraw_rest(number, how, out);

@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use super::Market;
 use crate::domain::{
-    archive::filed_trades::TradeSearch,
     reads::{
         market_data::{
             CANDLES_MAX, HISTORY_FILLS_MAX, HistoryQuery, PublicTrade, RunnerHistory, TradesPage, TradesQuery,
@@ -21,7 +20,7 @@ impl Market {
     }
 
     /// A page of a filed market's trades, from a completed search for the same query.
-    pub fn filed_trades(&self, search: &TradeSearch, query: TradesQuery) -> TradesPage {
+    pub fn filed_trades(&self, search: &impl Tape, query: TradesQuery) -> TradesPage {
         self.trades_on(search, true, query)
     }
 
@@ -37,11 +36,7 @@ impl Market {
     ///
     /// # Errors
     /// As for [`Market::price_history`].
-    pub fn filed_price_history(
-        &self,
-        search: &TradeSearch,
-        query: HistoryQuery,
-    ) -> Result<Vec<RunnerHistory>, Refusal> {
+    pub fn filed_price_history(&self, search: &impl Tape, query: HistoryQuery) -> Result<Vec<RunnerHistory>, Refusal> {
         self.price_history_on(search, query)
     }
 
@@ -55,7 +50,7 @@ impl Market {
 
     fn trades_on(&self, tape: &impl Tape, is_whole: bool, query: TradesQuery) -> TradesPage {
         let (trades, next) = tape.page(query);
-        let complete = is_whole && self.is_extended() && query.after >= self.extension.sequenced_after;
+        let complete = is_whole && self.has_details() && query.after >= self.sequenced_after;
         TradesPage { trades, next, complete }
     }
 

@@ -1,5 +1,5 @@
 //! Follows a debt through the corrected matches to the accounts that have gained it, so that only they are
-//! [held](super::holds).
+//! [held](crate::domain::market::holds).
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry},
@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Market, correct::Change};
 use crate::domain::{
-    format::EXACT_CORRECTIONS,
     trading::position::{Position, Positions},
     types::{AccountId, Minor, OrderId, Side},
 };
@@ -36,10 +35,10 @@ pub(super) struct Trail {
 impl Market {
     /// Call this before the changes are made and held.
     pub(super) fn extend_trail(&mut self, changes: &[Change]) {
-        if self.supplement.format < EXACT_CORRECTIONS || self.is_holding() && self.supplement.trail.is_none() {
+        if !self.rules.exact_corrections || self.is_holding() && self.trail.is_none() {
             return;
         }
-        let (mut trail, net) = (self.supplement.trail.take().unwrap_or_default(), self.payoff());
+        let (mut trail, net) = (self.trail.take().unwrap_or_default(), self.payoff());
         for change in changes {
             let mut gain = Positions::default();
             change.apply(&mut gain, Side::Back);
@@ -53,7 +52,7 @@ impl Market {
                 *Arc::make_mut(&mut trail).links.entry(from).or_default().entry(to).or_default() += amount.or_zero();
             }
         }
-        self.supplement.trail = Some(trail);
+        self.trail = Some(trail);
     }
 }
 

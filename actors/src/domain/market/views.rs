@@ -5,8 +5,12 @@ use super::{
     orders::{Flags, Order},
 };
 use crate::domain::{
-    reads::views::{BookView, MarketSummary, MarketView, OrdersPage, RunnerBook, RunnerView},
-    trading::{book::OrderNo, ladder::Tick},
+    reads::views::{MarketSummary, MarketView, OrdersPage, RunnerView},
+    trading::{
+        book::OrderNo,
+        depth::{BookView, RunnerBook},
+        ladder::Tick,
+    },
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
 };
 
@@ -55,7 +59,7 @@ impl Market {
 
     /// Whether the cell archived the orders and fills after settlement. This type's queries then find none.
     pub fn is_filed(&self) -> bool {
-        self.extension.is_filed
+        self.is_filed
     }
 
     pub(crate) fn has_account(&self, account: AccountId) -> bool {
@@ -124,7 +128,7 @@ impl Market {
         self.order_number(id).map(|number| self.order_view(number))
     }
 
-    /// The owner and current state of an order listed in [`Changes::orders`](super::Changes::orders).
+    /// The owner and current state of an order listed in [`Changes::orders`](crate::domain::market::Changes::orders).
     pub fn changed(&self, order: OrderNo) -> (AccountId, OrderView) {
         (self.accounts[self.order_ref(order).account as usize].id, self.order_view(order))
     }
@@ -226,7 +230,7 @@ impl Market {
     fn view_of(&self, number: OrderNo, is_market_void: bool) -> OrderView {
         let order: &Order = self.order_ref(number);
         let void = order.flags.has(Flags::VOIDED) || is_market_void;
-        let corrected = || self.supplement.restatements.void_stakes.get(&order.id).copied().unwrap_or_default();
+        let corrected = || self.restatements.void_stakes.get(&order.id).copied().unwrap_or_default();
         let voided = if void { order.matched } else { corrected() };
         let matched = order.matched - voided;
         OrderView {

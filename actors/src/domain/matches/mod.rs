@@ -9,17 +9,18 @@ pub use self::{
     rule::{Rule, RuleKind},
     waiting::{MOVE_DAYS_MAX, Wait, WaitingMatch},
 };
-use super::{
-    format,
+use crate::domain::{
     listing::{
         catalogue::{Catalogue, MarketFlags},
         events::Event,
         options::{MarketOptions, NonRunners},
-        validation::{self, InvalidField, entries, require, within},
     },
     market::BET_DELAY_MAX_S,
-    trading::lines::Score,
-    types::{EventId, MarketDefinition, MarketId, MarketStatus, Minor, Reference, Refusal},
+    rules::Rules,
+    types::{
+        EventId, MarketDefinition, MarketId, MarketStatus, Minor, Reference, Refusal, Score,
+        validation::{self, InvalidField, entries, require, within},
+    },
 };
 
 /// Markets of an event that one call acts on.
@@ -117,7 +118,7 @@ pub struct Scoreboard {
 
 /// A match as its cell keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) struct Match {
+pub(crate) struct Match {
     pub home: String,
     pub away: String,
     pub start: Option<u64>,
@@ -126,7 +127,7 @@ pub(in crate::domain) struct Match {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) struct Scored {
+pub(crate) struct Scored {
     pub market: MarketId,
     pub rule: Rule,
     /// The number of the latest settlement by a score's result, or 0. A market with another was settled by hand.
@@ -192,12 +193,12 @@ impl MatchCall {
         }
     }
 
-    /// The first format that has this call.
-    pub(crate) fn format(&self) -> u16 {
+    /// Whether a cell with these rules has this call.
+    pub(crate) fn is_allowed(&self, rules: &Rules) -> bool {
         match self.action {
-            MatchAction::Abandon { .. } | MatchAction::Rename { .. } => format::RESULTS_REST,
-            MatchAction::Keep { .. } | MatchAction::SetCommission { .. } => format::MOVED_MATCHES,
-            _ => format::MATCHES,
+            MatchAction::Abandon { .. } | MatchAction::Rename { .. } => rules.results_rest,
+            MatchAction::Keep { .. } | MatchAction::SetCommission { .. } => rules.moved_matches,
+            _ => rules.matches,
         }
     }
 
@@ -318,12 +319,12 @@ impl Scoreboard {
     }
 
     /// The report without its final scores.
-    pub(in crate::domain) fn goal(self) -> Self {
+    pub(crate) fn goal(self) -> Self {
         Self { live: self.live, ..Self::default() }
     }
 
     /// Whether the report's live score fits this board by itself.
-    pub(in crate::domain) fn takes_goal_of(self, report: Self) -> bool {
+    pub(crate) fn takes_goal_of(self, report: Self) -> bool {
         self.with(report.goal()).is_ok()
     }
 }

@@ -6,9 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::Scoreboard;
 use crate::domain::{
-    listing::validation::{InvalidField, require},
-    trading::lines::{Handicap, LINES_MAX, LineKind, Score},
-    types::{MarketDefinition, MarketResult, RunnerDefinition, RunnerId, WinFraction},
+    trading::lines::{Handicap, LINES_MAX, LineKind},
+    types::{
+        MarketDefinition, MarketResult, RunnerDefinition, RunnerId, Score, WinFraction,
+        validation::{InvalidField, require},
+    },
 };
 
 /// A correct-score market lists the scores with fewer goals than this for each team.
@@ -107,7 +109,7 @@ impl Rule {
     }
 
     /// Numbered from 1.
-    pub(in crate::domain) fn runners(&self, home: &str, away: &str) -> Vec<RunnerDefinition> {
+    pub(crate) fn runners(&self, home: &str, away: &str) -> Vec<RunnerDefinition> {
         let sides = [home, away, "Draw"];
         let names: Vec<String> = match self.kind {
             RuleKind::MatchOdds | RuleKind::HalfTime => [home, away, "The Draw"].map(Into::into).into(),
@@ -130,12 +132,12 @@ impl Rule {
     }
 
     /// The score of the period that ends the market.
-    pub(in crate::domain) fn last_score(&self, board: Scoreboard) -> Option<Score> {
+    pub(crate) fn last_score(&self, board: Scoreboard) -> Option<Score> {
         if self.kind == RuleKind::HalfTime { board.half_time } else { board.full_time }
     }
 
     /// The result as the market stores it, once the scores that it needs are final.
-    pub(in crate::domain) fn result(&self, board: Scoreboard, definition: &MarketDefinition) -> Option<MarketResult> {
+    pub(crate) fn result(&self, board: Scoreboard, definition: &MarketDefinition) -> Option<MarketResult> {
         let score = self.last_score(board)?;
         let winner = match self.kind {
             RuleKind::Handicap | RuleKind::GoalLine => {
@@ -158,7 +160,7 @@ impl Rule {
     }
 
     /// The result if the match ends early: what no further goal could change stands, line by line, and the rest is void.
-    pub(in crate::domain) fn abandoned(&self, board: Scoreboard, definition: &MarketDefinition) -> MarketResult {
+    pub(crate) fn abandoned(&self, board: Scoreboard, definition: &MarketDefinition) -> MarketResult {
         let live = board.live.unwrap_or_default();
         let is_passed =
             |runner: RunnerId| runner.handicap().quarters() < 4 * (i32::from(live.home) + i32::from(live.away));
@@ -172,7 +174,7 @@ impl Rule {
     }
 
     /// Whether no further goal could change the result, or its period is over.
-    pub(in crate::domain) fn is_decided(&self, board: Scoreboard) -> bool {
+    pub(crate) fn is_decided(&self, board: Scoreboard) -> bool {
         let live = board.live.unwrap_or_default();
         board.full_time.is_some()
             || match self.kind {
@@ -185,7 +187,7 @@ impl Rule {
 
     /// Whether the score so far leaves the runner no chance. A goal line must be at least half a goal above the total:
     /// on a lower one, an outcome that the test for a sure profit counts on is no longer possible.
-    pub(in crate::domain) fn rules_out(&self, board: Scoreboard, runner: RunnerId) -> bool {
+    pub(crate) fn rules_out(&self, board: Scoreboard, runner: RunnerId) -> bool {
         let (Score { home, away }, at) = (board.live.unwrap_or_default(), runner.0.saturating_sub(1));
         let listed = u64::from(LISTED_GOALS);
         match self.kind {
@@ -197,7 +199,7 @@ impl Rule {
     }
 
     /// Whether one side of a bet on the runner can no longer lose. On a goal line, that is once the total has reached it.
-    pub(in crate::domain) fn decides_runner(&self, board: Scoreboard, runner: RunnerId) -> bool {
+    pub(crate) fn decides_runner(&self, board: Scoreboard, runner: RunnerId) -> bool {
         let Score { home, away } = board.live.unwrap_or_default();
         match self.kind {
             RuleKind::GoalLine => runner.handicap().quarters() <= 4 * (i32::from(home) + i32::from(away)),

@@ -7,10 +7,10 @@ use super::{
     starting_price::{OrderType, SpTerms},
 };
 use crate::domain::{
-    listing::validation::{InvalidField, require},
     trading::ladder::Tick,
     types::{
         AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Refusal, RunnerId, Side,
+        validation::{InvalidField, require},
     },
 };
 
@@ -166,3 +166,6 @@ pub enum Amendment {
 pub(crate) fn check_count(count: usize, most: usize) -> Result<(), InvalidField> {
     require((1..=most).contains(&count), "orders", format_args!("must have 1 to {most} entries"))
 }
+
+/// The size that each amendment has cancelled, and the money that the cancels have released.
+pub type Amended = (Vec<Result<Minor, Refusal>>, Minor);

@@ -3,9 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{
-    listing::validation::{InvalidField, within},
-    types::{AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side},
+use crate::domain::types::{
+    AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side,
+    validation::{InvalidField, within},
 };
 
 /// The share that hedges the whole position.

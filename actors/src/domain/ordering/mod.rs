@@ -7,9 +7,7 @@
 
 pub mod batch;
 pub mod cash_out;
-pub mod deadlines;
 pub mod delay;
-pub mod funding;
-pub(super) mod interruptions;
+pub mod instruction;
 pub mod order_details;
 pub mod starting_price;

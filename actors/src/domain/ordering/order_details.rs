@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::starting_price::SpTerms;
-use crate::domain::{
-    listing::validation::{self, InvalidField},
-    types::{AccountId, Minor, OrderView, Reference},
+use crate::domain::types::{
+    AccountId, Minor, OrderView, Reference,
+    validation::{self, InvalidField},
 };
 
 /// Characters in an order reference.
@@ -114,7 +114,7 @@ impl OrderDetail {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderFill {
-    /// With market and runner, the [id of the match](crate::domain::records::Fill::position).
+    /// With market and runner, the [id of the match](crate::domain::reads::fills::Fill::position).
     pub position: u32,
     pub at: u64,
     /// Odds in hundredths, after any reduction.

@@ -1,17 +1,22 @@
-//! Who may act, and the checks on what they do.
+//! Administration: staff, the four-eyes policy, approvals, the record of acts, and restrictions on accounts.
 //!
-//! - [`login`]: credentials and sessions. [`admin`]: staff, approvals and the record of acts.
-//! - [`cases`]: suspected fraud and holds. [`protection`]: limits and exclusion.
-//! - [`corrections`]: void bets, corrected prices and the debts that they leave.
-//! - [`ledger_log`]: what a cell stores for the signed Merkle tree over its records.
+//! An administrative command travels inside [`Command::By`], which names its [`Actor`]. The cell either runs it and
+//! writes its [`Act`] in the same apply, or stores it as an [`Approval`] if the [`Policy`] asks for a second person.
+//!
+//! | State | Cell |
+//! |---|---|
+//! | Staff, and acts that change no cell | [`HOME`] |
+//! | The policy | [`HOME`], which sends it to all others |
+//! | An account's [`Standing`] | The account's, which sends it to all others |
+//! | Approvals and acts | The one where the command takes effect |
 
-pub mod admin;
-pub mod cases;
-pub mod corrections;
-pub mod ledger_log;
-pub mod links;
-pub mod login;
-pub mod notices;
-pub mod person;
-pub mod protection;
-pub mod results;
+mod approvals;
+mod deed;
+mod requests;
+mod state;
+
+pub(crate) use self::state::AdminState;
+pub use self::{
+    approvals::{APPROVAL_MS, UNOPPOSED_MS},
+    requests::{AdminOutcome, AdminQuery, AdminRequest, PayoutKey},
+};

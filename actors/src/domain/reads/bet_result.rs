@@ -1,10 +1,12 @@
 //! Applies a market's result to one bet when it is read, from memory or from the archive.
 
+use serde::{Deserialize, Serialize};
+
+use super::views::OrdersPage;
 use crate::domain::{
-    archive::filed_details::UnsettledBet,
     ordering::order_details::{BetOutcome, ClearedBet, OrderDetail},
     trading::lines::Parts,
-    types::{MarketResult, Minor, OrderView, Side, WinFraction},
+    types::{MarketResult, Minor, OrderId, OrderView, Side, WinFraction},
 };
 
 /// `settled_at` is `None` until the result is paid out.
@@ -54,4 +56,40 @@ fn bet_result(order: &OrderView, rounded_off: u32, fraction: WinFraction) -> (Be
         _ => BetOutcome::DeadHeat,
     };
     (outcome, Minor(i64::try_from(gain.div_euclid(of.into())).expect("a profit is bounded by the order's value")))
+}
+
+/// An order's details without the market's result, which a correction can change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnsettledBet {
+    pub detail: OrderDetail,
+    /// Hundredths of a minor unit that rounding took off the liabilities of all its fills.
+    pub rounded_off: u32,
+}
+
+/// Which orders of a market to read.
+#[derive(Clone, Debug)]
+pub enum Selection {
+    /// `ids` must ascend. Unknown ones are skipped.
+    Ids { ids: Vec<OrderId>, with_fills: bool },
+    /// A page of all accounts' orders.
+    Page(OrdersPage),
+}
+
+impl Selection {
+    /// Whether it includes an id above `above` and up to `highest` in a closed market, where no order is open.
+    pub(crate) fn overlaps(&self, above: Option<OrderId>, highest: OrderId) -> bool {
+        match self {
+            Self::Ids { ids, .. } => {
+                ids.get(ids.partition_point(|id| Some(*id) <= above)).is_some_and(|id| *id <= highest)
+            }
+            Self::Page(page) => !page.open && page.after < Some(highest),
+        }
+    }
+
+    pub(crate) fn limit(&self) -> usize {
+        match self {
+            Self::Ids { ids, .. } => ids.len(),
+            Self::Page(page) => page.limit as usize,
+        }
+    }
 }

@@ -3,10 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::views::BookView;
 use crate::domain::{
-    listing::filters::TimeRange,
-    types::{AccountId, MarketId, Minor, RunnerId},
+    trading::depth::BookView,
+    types::{
+        AccountId, MarketId, Minor, RunnerId,
+        validation::{self, InvalidField},
+    },
 };
 
 /// The shortest bucket of a price history.
@@ -103,7 +105,7 @@ pub struct PublicTrade {
     pub price: u32,
     pub size: Minor,
     pub at: u64,
-    /// With market and runner, the [id of the match](crate::domain::records::Fill::position).
+    /// With market and runner, the [id of the match](crate::domain::reads::fills::Fill::position).
     pub position: u32,
     /// That of the delta which carried the trade.
     pub sequence: u64,
@@ -118,4 +120,21 @@ pub struct TradesPage {
     /// Whether the pages together hold every trade of the range. False for a final market, and if the range may have
     /// trades from before format 11.
     pub complete: bool,
+}
+
+/// Includes `from` and excludes `to`. An unknown time lies only in the range without bounds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimeRange {
+    pub from: Option<u64>,
+    pub to: Option<u64>,
+}
+
+impl TimeRange {
+    pub(crate) fn contains(self, at: Option<u64>) -> bool {
+        self.from <= at && self.to.is_none_or(|to| at.is_some_and(|at| at < to))
+    }
+
+    pub(crate) fn validate(self) -> Result<(), InvalidField> {
+        validation::require(self.to.is_none() || self.from <= self.to, "from", "must not be later than `to`")
+    }
 }

@@ -4,8 +4,11 @@
 //! - [`market_data`], [`tape`]: positions, depth, price history and trades.
 //! - [`cleared`], [`bet_result`]: results in settled markets.
 
-pub(super) mod bet_result;
+pub mod bet_result;
 pub mod cleared;
+pub mod corrections;
+pub mod fills;
 pub mod market_data;
-pub(super) mod tape;
+pub mod outcome;
+pub mod tape;
 pub mod views;

@@ -6,7 +6,7 @@ use super::market_data::{Candle, HistoryQuery, PublicTrade, TradeKey, TradesQuer
 
 /// Each runner's fills, by runner index. They are sorted by both time and feed sequence, so each read starts with a
 /// binary search.
-pub(crate) trait Tape {
+pub trait Tape {
     fn runner_count(&self) -> u16;
 
     fn fill_count(&self, runner: u16) -> usize;

@@ -7,60 +7,8 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use crate::domain::types::{
-    AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Reference, RunnerId,
-    Side,
+    EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, RunnerId, Side,
 };
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountView {
-    pub account: AccountId,
-    pub name: String,
-    pub available: Minor,
-    /// Debt from corrected results and non-runners. Credits repay it first.
-    pub owed: Minor,
-    /// Money that left the wallet for markets or tickets and has not come back.
-    pub in_markets: Minor,
-    pub cap: Option<Minor>,
-    /// Commission discount in basis points.
-    pub discount_bp: u32,
-    /// Markets the account has entered.
-    pub markets: Vec<MarketId>,
-    pub heartbeat_ms: u64,
-}
-
-/// One row of the account list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountSummary {
-    pub account: AccountId,
-    pub name: String,
-    pub available: Minor,
-    /// As in [`AccountView`].
-    pub in_markets: Minor,
-    pub owed: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WalletReceipt {
-    pub account: AccountId,
-    pub reference: Reference,
-    pub amount: Minor,
-    /// The available balance right after the call first took effect.
-    pub available: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StatementLine {
-    pub number: u64,
-    pub at: u64,
-    /// One of `deposit`, `withdraw`, `fund`, `release`, `return`, `settle`, `correct` and `collect`. An account that
-    /// loses its whole margin gets a `settle` line with amount zero.
-    pub kind: String,
-    pub amount: Minor,
-    pub available: Minor,
-    pub owed: Minor,
-    pub market: Option<MarketId>,
-    pub reference: Option<Reference>,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketSummary {
@@ -93,28 +41,6 @@ pub struct RunnerView {
     pub name: String,
     /// Reduction factor in thousandths of a percent, if the runner was removed.
     pub removed: Option<u32>,
-    pub last_price: Option<u32>,
-    pub matched: Minor,
-}
-
-/// A market's offers at one point of its cell's log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BookView {
-    pub market: MarketId,
-    pub status: MarketStatus,
-    pub in_play: bool,
-    /// The [`MarketDelta::sequence`] of the last change that this view includes.
-    pub sequence: u64,
-    pub runners: Vec<RunnerBook>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RunnerBook {
-    pub runner: RunnerId,
-    /// What backers can take: unmatched lays, best (highest) first, (price in hundredths, size).
-    pub to_back: Vec<(u32, Minor)>,
-    /// What layers can take: unmatched backs, best (lowest) first.
-    pub to_lay: Vec<(u32, Minor)>,
     pub last_price: Option<u32>,
     pub matched: Minor,
 }

@@ -1,4 +1,6 @@
 //! Deduplication of repeated calls: [`references`] stores their verdicts, and [`content`] identifies them.
 
-pub mod content;
+mod list;
 pub mod references;
+pub mod refusals;
+pub mod sorter;

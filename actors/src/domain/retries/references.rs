@@ -6,40 +6,35 @@
 //! Verdicts are a cell's most numerous records, have random keys and never change. They are kept in an append-only
 //! [`List`] with a hash [`Index`].
 
-mod list;
-mod refusals;
-mod sorter;
-
 use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::plain::ReadError;
-use stakehold_raft::{machine::Stamp, reached};
+use stakehold_raft::{machine::Stamp, plain::ReadError, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
-use self::list::List;
-pub use self::{refusals::REFUSALS_KEPT, sorter::SortKey};
-pub(crate) use self::{
+use super::{
+    list::List,
     refusals::{Refusals, Refused},
-    sorter::Sorter,
 };
-use super::content::ANY_CONTENT;
 use crate::domain::{
-    command::{Action, Instruction},
     containers::{
         buckets::{Buckets, Keyed},
         index::{Hashed, Index},
     },
-    ordering::cash_out::CashedOut,
-    types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
+    ordering::{
+        batch::Amended,
+        cash_out::CashedOut,
+        instruction::{Action, Instruction},
+    },
+    types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal, content::ANY_CONTENT},
 };
 
 /// A reference and its scope. The account is not hashed, so a client cannot craft collisions with another account's
 /// references.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Key {
-    account: AccountId,
-    hash: u128,
+    pub(crate) account: AccountId,
+    pub(crate) hash: u128,
 }
 
 impl Key {
@@ -209,7 +204,7 @@ fn rested(order: &OrderRequest, id: OrderId, placed: u64) -> OrderView {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Record {
-    content: u64,
+    pub content: u64,
     pub verdict: Stored,
 }
 
@@ -225,7 +220,7 @@ pub enum Known {
 
 #[derive(Clone, Debug, Default)]
 pub struct References {
-    list: List,
+    pub(crate) list: List,
     index: Index<Key>,
     /// Not part of [`chunks`](Self::chunks): the snapshot stores them separately.
     pub(crate) refusals: Refusals,
@@ -358,7 +353,7 @@ impl References {
         Ok(read)
     }
 
-    /// Encodes the verdicts for formats before [`ANSWERS_BY_MARKET`](crate::domain::format::ANSWERS_BY_MARKET).
+    /// Encodes the verdicts for formats before [`answers_by_market`](crate::domain::rules::Rules::answers_by_market).
     pub(crate) fn old_chunks(&self) -> Vec<Vec<u8>> {
         let mut buckets = Buckets::default();
         for (key, record) in self.list.iter() {

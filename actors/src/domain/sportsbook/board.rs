@@ -6,11 +6,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    EachWay, OddsSource, Offer,
-    each_way::{least_runners, standard_terms},
-    line_prices,
-    listing::Listing,
-    sure_profit,
+    EachWay, OddsSource, Offer, each_way::least_runners, line_prices, listing::Listing, standard_terms, sure_profit,
 };
 use crate::domain::{
     market::Market,
@@ -50,7 +46,7 @@ impl fmt::Display for Withheld {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(in crate::domain) struct Board {
+pub(crate) struct Board {
     pub has_quotes: bool,
     pub each_way: Option<EachWay>,
     pub withheld: Option<Withheld>,

@@ -1,18 +1,23 @@
 //! What a ticket's cell knows of its legs' markets, and how far the ticket's acceptance has come.
 //!
-//! Only tickets from [`BOOK_SAFEGUARDS`](crate::domain::format::BOOK_SAFEGUARDS) on have a booking.
+//! Only tickets from [`book_safeguards`](crate::domain::rules::Rules::book_safeguards) on have a booking.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Leg, LegResult, LegRisk, LegTerms, PricePolicy, PricedLeg, Race, RunnerRisk, Ticket, TicketRequest,
-    each_way::{WIN_ONLY, standard_terms},
-    returns::deductions,
+    Leg, LegResult, LegRisk, LegTerms, PricePolicy, PricedLeg, RunnerRisk, Ticket, TicketRequest, each_way::WIN_ONLY,
+    standard_terms,
 };
-use crate::domain::{trading::settlement::share_of_places, types::Minor};
+use crate::domain::{
+    listing::options::NonRunners,
+    market::Market,
+    reads::outcome::Race,
+    trading::{deductions::deductions, settlement::share_of_places},
+    types::Minor,
+};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::domain) struct Booking {
+pub(crate) struct Booking {
     pub stage: Stage,
     pub policy: PricePolicy,
     pub legs: Vec<BookedLeg>,
@@ -22,7 +27,7 @@ pub(in crate::domain) struct Booking {
 
 /// The stages of a waiting ticket, in order. One without a bet delay has only the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) enum Stage {
+pub(crate) enum Stage {
     Reserving,
     Delayed,
     /// The delayed legs' markets are asked for their prices.
@@ -32,7 +37,7 @@ pub(in crate::domain) enum Stage {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::domain) struct BookedLeg {
+pub(crate) struct BookedLeg {
     /// The price that the customer saw.
     pub asked: u32,
     pub priced: PricedLeg,
@@ -101,6 +106,21 @@ impl LegTerms {
             if places > 1 && matches!(leg.win, Some(LegResult::Ran(_))) {
                 leg.place = Some(LegResult::Ran(share_of_places(&race.order, places, leg.runner)));
             }
+        }
+    }
+}
+
+impl LegTerms {
+    pub(crate) fn of(market: &Market, is_handicap: bool, is_fed: bool) -> Self {
+        let runners = market.live_runners().count() as u16;
+        Self {
+            removals: market.definition().runners.len() as u16 - runners,
+            runners,
+            may_shrink: market.non_runners() != NonRunners::None,
+            is_handicap,
+            is_fed,
+            delay_ms: market.bet_delay_ms(),
+            is_firm: market.has_firm_delay(),
         }
     }
 }

@@ -18,7 +18,7 @@ impl EachWay {
     pub const HANDICAP: Self = Self { place_market: NO_MARKET, divisor: 4 };
 
     /// For an offer's terms.
-    pub(in crate::domain) fn is_standard(self) -> bool {
+    pub(crate) fn is_standard(self) -> bool {
         self.place_market == NO_MARKET
     }
 }

@@ -1,12 +1,15 @@
-//! An account's final tickets: an append-only list, archived like a [statement](crate::domain::archive::statement).
+//! An account's final tickets: an append-only list, archived like a [statement](crate::domain::wallet::statement).
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, History, Place};
 
-use super::{Ticket, TicketId};
+use super::Ticket;
 use crate::domain::{
-    archive::statement::{Filing, Tree},
-    containers::paging::{Paged, SCAN_MAX},
+    containers::{
+        filing::{Filing, Tree},
+        paging::{Paged, SCAN_MAX},
+    },
+    types::TicketId,
 };
 
 /// Tickets that are archived together.
@@ -29,7 +32,7 @@ pub struct TicketSheet {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::domain) struct FiledTickets {
+pub(crate) struct FiledTickets {
     count: u64,
     unfiled: Vec<Entry>,
     trees: Vec<Tree>,

@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
-use super::{Derivation, Exposure, FeedOdds, LegRisk, OddsSource, Offer, Outcome, PRICES, RunnerRisk};
+use super::{Derivation, Exposure, FeedOdds, LegRisk, OddsSource, Offer, PRICES, RunnerRisk};
 use crate::domain::{
     market::Market,
+    reads::outcome::Outcome,
     types::{MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
 };
 
 /// A place market has a listing without an offer, for its subscribers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::domain) struct Listing {
+pub(crate) struct Listing {
     pub offer: Option<Offer>,
     pub feed: Option<FeedOdds>,
     pub risks: BTreeMap<RunnerId, RunnerRisk>,
@@ -26,9 +27,9 @@ pub(in crate::domain) struct Listing {
     pub supplement: ListingSupplement,
 }
 
-/// A listing's state from [`BOOK_SAFEGUARDS`](crate::domain::format::BOOK_SAFEGUARDS) on.
+/// A listing's state from [`book_safeguards`](crate::domain::rules::Rules::book_safeguards) on.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::domain) struct ListingSupplement {
+pub(crate) struct ListingSupplement {
     /// The [trading epoch](Market::trading_epoch) in which the offer was set.
     pub ceilings_epoch: u64,
     /// Once a leg has had standard each-way terms: whether any had those of a handicap.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::{
     matches::{Rule, Scoreboard},
-    trading::lines::{Parts, Score},
-    types::{MarketDefinition, MarketId, MarketResult, RunnerId},
+    trading::lines::Parts,
+    types::{MarketDefinition, MarketId, MarketResult, RunnerId, Score},
 };
 
 /// The further goals of one team that are tried one by one. Leaving out scores can only make a profit look sure.
@@ -30,13 +30,13 @@ pub struct PriceTest {
 pub struct PriceSheet {
     /// A hash of the score and all prices.
     pub state: u64,
-    pub(in crate::domain) board: Scoreboard,
+    pub(crate) board: Scoreboard,
     /// Those with new prices first.
-    pub(in crate::domain) markets: Vec<Priced>,
+    pub(crate) markets: Vec<Priced>,
 }
 
 #[derive(Clone, Debug)]
-pub(in crate::domain) struct Priced {
+pub(crate) struct Priced {
     pub id: MarketId,
     pub rule: Rule,
     pub definition: MarketDefinition,

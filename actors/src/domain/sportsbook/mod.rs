@@ -36,12 +36,11 @@ pub use self::{
         RunnerRisk,
     },
     protocol::{
-        BookCommand, BookMessage, Exposure, LegQuestion, LegRisk, LegTerms, Outcome, PricedLeg, PricedTicket, Race,
-        Reservation,
+        BookCommand, BookMessage, Exposure, LegQuestion, LegRisk, LegTerms, PricedLeg, PricedTicket, Reservation,
+        SpanLegs, VoidedTicket,
     },
-    returns::{deduction, line_count},
+    returns::line_count,
     ticket::{
-        LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketId, TicketRequest,
-        TicketStatus,
+        LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketRequest, TicketStatus,
     },
 };

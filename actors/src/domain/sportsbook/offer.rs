@@ -6,10 +6,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{PRICES, PricePolicy, PricedLeg};
-use crate::domain::{
-    listing::validation::{self, InvalidField, entries, require, within},
-    market::RUNNERS_MAX,
-    types::{MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId},
+use crate::domain::types::{
+    MarketId, MarketStatus, Minor, RUNNERS_MAX, Reference, Refusal, RunnerId,
+    validation::{self, InvalidField, entries, require, within},
 };
 
 /// Related keys of one market.
@@ -111,12 +110,12 @@ pub struct EachWay {
 }
 
 impl Offer {
-    pub(in crate::domain) fn raises_a_limit_of(&self, old: &Self) -> bool {
+    pub(crate) fn raises_a_limit_of(&self, old: &Self) -> bool {
         self.singles_limit > old.singles_limit || self.multiples_limit > old.multiples_limit
     }
 
     /// Whether it differs from `old` by lower limits at most. Ceilings that are set again are new prices.
-    pub(in crate::domain) fn only_lowers(&self, old: &Self) -> bool {
+    pub(crate) fn only_lowers(&self, old: &Self) -> bool {
         let Self { singles_limit, multiples_limit, .. } = *self;
         self.source == OddsSource::Feed
             && !self.raises_a_limit_of(old)
@@ -216,17 +215,6 @@ impl OddsView {
     }
 }
 
-impl MarketStatus {
-    pub(in crate::domain) fn require_open(self) -> Result<(), Refusal> {
-        match self {
-            Self::Open => Ok(()),
-            Self::Inactive => Err(Refusal::MarketNotOpen),
-            Self::Suspended => Err(Refusal::MarketSuspended),
-            Self::Closed => Err(Refusal::MarketClosed),
-        }
-    }
-}
-
 /// A market's offer and risk as the operator sees them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OfferView {
@@ -244,7 +232,7 @@ pub struct RunnerRisk {
 
 impl RunnerRisk {
     /// How much more than `other` it is against each limit.
-    pub(in crate::domain) fn beyond(self, other: Self) -> Self {
+    pub(crate) fn beyond(self, other: Self) -> Self {
         Self {
             singles: (self.singles - other.singles).or_zero(),
             multiples: (self.multiples - other.multiples).or_zero(),

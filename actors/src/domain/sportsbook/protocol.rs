@@ -1,19 +1,25 @@
 //! The sportsbook's commands, and its messages between cells. No message carries money.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, RunnerRisk, TicketId, TicketRequest};
+use super::{EachWay, FeedOdds, HouseTerms, Offer, RunnerRisk, TicketRequest};
 use crate::domain::{
     ordering::batch::BatchRefusal,
-    types::{EventId, MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
+    reads::{
+        corrections::Impact,
+        outcome::{Outcome, Race},
+    },
+    types::{AccountId, EventId, MarketId, Minor, Reference, Refusal, RunnerId, TicketId},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BookCommand {
     /// For the account's cell. The verdict names the ticket, which may still be waiting.
     Place(PricedTicket),
-    /// For the [first cell](crate::domain::oversight::admin::HOME), which tells the others.
+    /// For the [first cell](crate::domain::types::HOME), which tells the others.
     SetTerms(HouseTerms),
     /// This and the next are for the market's cell. `None` stops new legs.
     SetOffer {
@@ -29,7 +35,7 @@ pub enum BookCommand {
     Hold(PricedTicket),
     /// Continues a held ticket with the prices after the delay. A ticket that is not held stays as it is.
     ///
-    /// [From format 12 on](crate::domain::format::BOOK_SAFEGUARDS), no new ticket is held: its cell serves the delay.
+    /// [From format 12 on](crate::domain::rules::Rules::book_safeguards), no new ticket is held: its cell serves the delay.
     Confirm(PricedTicket),
     /// For the event's cell, from format 13 on: `SetOdds` for several of its markets, all or none.
     SetMatchOdds {
@@ -80,7 +86,7 @@ pub enum BookMessage {
     /// The first cell to every other.
     Terms(HouseTerms),
     /// The successor of `Reserve`, for a ticket with a booking. A cell that gets this or a later variant takes up
-    /// [their format](crate::domain::format::BOOK_SAFEGUARDS), which every node supports once one cell has it.
+    /// [their format](crate::domain::rules::Rules::book_safeguards), which every node supports once one cell has it.
     Ask { ticket: TicketId, leg: u8, risk: LegRisk, question: LegQuestion },
     /// The answer to [`LegQuestion::Reserve`]. The ticket's cell must release `risk`, as for `Reserved`.
     Booked { ticket: TicketId, leg: u8, risk: LegRisk, related: Vec<Reference>, terms: LegTerms },
@@ -117,7 +123,7 @@ pub struct LegRisk {
 }
 
 impl LegRisk {
-    pub(in crate::domain) fn exposures(self) -> impl Iterator<Item = Exposure> {
+    pub(crate) fn exposures(self) -> impl Iterator<Item = Exposure> {
         let Self { market, runner, risk } = self;
         let parts = [(true, risk.singles), (false, risk.multiples)].into_iter().filter(|(_, risk)| risk.is_positive());
         parts.map(move |(is_single, risk)| Exposure { market, runner, is_single, risk })
@@ -138,15 +144,6 @@ pub struct LegTerms {
     pub is_firm: bool,
 }
 
-/// What tickets need to know of a market besides its [`Outcome`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Race {
-    /// The reduction factors, in the order of the removals.
-    pub factors: Vec<u32>,
-    /// See [`MarketResult::FinishingOrder`]. Empty if the result has none.
-    pub order: Vec<Vec<RunnerId>>,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reservation {
     pub ticket: TicketId,
@@ -165,24 +162,17 @@ pub struct Exposure {
     pub risk: Minor,
 }
 
-/// All that tickets need to know of a market. Each replaces the one before.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Outcome {
-    pub removed: Vec<RunnerId>,
-    /// The sum of the Rule 4 deductions of all removed runners, in percent and without the cap.
-    pub deducted: u32,
-    pub result: Option<MarketResult>,
-    pub is_final: bool,
+/// The legs in these markets of the tickets that were placed in a span.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SpanLegs {
+    pub markets: BTreeSet<MarketId>,
+    pub account: Option<AccountId>,
+    pub span: (Stamp, Stamp),
 }
 
-impl Outcome {
-    /// `None` while it is unknown.
-    pub fn result_of(&self, runner: RunnerId) -> Option<LegResult> {
-        if self.removed.contains(&runner) {
-            return Some(LegResult::Void);
-        }
-        let MarketResult::Fractions(shares) = self.result.as_ref()? else { return Some(LegResult::Void) };
-        // A result names every runner that was not removed.
-        shares.iter().find(|(id, _)| *id == runner).map(|(_, share)| LegResult::Ran(*share))
-    }
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VoidedTicket {
+    pub ticket: TicketId,
+    pub stake: Minor,
+    pub impact: Impact,
 }

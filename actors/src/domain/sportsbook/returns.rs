@@ -7,54 +7,12 @@ use num_bigint::BigUint;
 
 use super::{Leg, LegResult, Ticket};
 use crate::domain::{
-    trading::{lines::Parts, settlement::WHOLE_FACTOR},
+    trading::lines::Parts,
     types::{Minor, WinFraction},
 };
 
-/// The most that the Rule 4 deductions of one leg add up to, in percent.
-pub(super) const DEDUCTION_MAX: u8 = 90;
-/// The Tattersalls scale: the deduction in percent from each price of the withdrawn runner upwards.
-const SCALE: [(u32, u8); 18] = [
-    (112, 85),
-    (120, 80),
-    (128, 75),
-    (133, 70),
-    (144, 65),
-    (157, 60),
-    (166, 55),
-    (183, 50),
-    (200, 45),
-    (225, 40),
-    (260, 35),
-    (280, 30),
-    (340, 25),
-    (420, 20),
-    (550, 15),
-    (700, 10),
-    (1_100, 5),
-    (1_501, 0),
-];
 const WON: LegResult = LegResult::Ran(WinFraction { numerator: 1, denominator: 1 });
 const LOST: LegResult = LegResult::Ran(WinFraction { numerator: 0, denominator: 1 });
-
-/// The Rule 4 deduction in percent for a runner that was removed with this reduction factor. The factor stands for the
-/// runner's price, so that bettors cannot move it.
-pub fn deduction(factor: u32) -> u8 {
-    let Some(price) = (WHOLE_FACTOR * 100).checked_div(factor) else { return 0 };
-    SCALE.iter().rfind(|(from, _)| price >= *from).map_or(DEDUCTION_MAX, |(_, percent)| *percent)
-}
-
-/// The Rule 4 deduction for the removals after a leg was struck. Each factor is a share of the market that the earlier
-/// removals left, and is scaled back to the market in which the leg was struck.
-pub(super) fn deductions(factors: &[u32]) -> u8 {
-    let mut left = u64::from(WHOLE_FACTOR);
-    let each = factors.iter().map(|factor| {
-        let share = left * u64::from(*factor) / u64::from(WHOLE_FACTOR);
-        left -= share;
-        u32::from(deduction(share as u32))
-    });
-    each.sum::<u32>().min(DEDUCTION_MAX.into()) as u8
-}
 
 /// The number of lines, with the place lines of an each-way ticket.
 pub fn line_count(legs: usize, sizes: &[u8], each_way: bool) -> u64 {
@@ -102,12 +60,12 @@ impl Ticket {
     }
 
     /// The return if every leg wins, or `None` if no amount is that large.
-    pub(in crate::domain) fn greatest_return(&self) -> Option<Minor> {
+    pub(crate) fn greatest_return(&self) -> Option<Minor> {
         self.total(&self.legs, &self.sizes, |_, _| Some(WON))
     }
 
     /// The return if all undecided legs lose, and if they all win.
-    pub(in crate::domain) fn possible_returns(&self) -> (Minor, Minor) {
+    pub(crate) fn possible_returns(&self) -> (Minor, Minor) {
         let with = |rest| self.total(&self.legs, &self.sizes, |part, leg| part.result(leg).or(Some(rest)));
         (with(LOST).unwrap_or_default(), with(WON).unwrap_or_default())
     }

@@ -3,18 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use stakehold_raft::plain;
-use stakehold_raft::plain::ReadError;
+use stakehold_raft::plain::{self, ReadError};
 
 use super::{HouseTerms, HouseTotals, listing::Listing, tickets::Tickets};
 use crate::domain::{
     containers::buckets::{Buckets, Keyed},
-    format::BOOK_SAFEGUARDS,
+    rules::Rules,
     types::MarketId,
 };
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::domain) struct Sportsbook {
+pub(crate) struct Sportsbook {
     pub house: House,
     pub tickets: Tickets,
     /// Only this cell's markets.
@@ -24,7 +23,7 @@ pub(in crate::domain) struct Sportsbook {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::domain) struct House {
+pub(crate) struct House {
     pub terms: HouseTerms,
     pub totals: HouseTotals,
     /// By audit, the totals at its cut, unless they were all zero.
@@ -35,20 +34,13 @@ pub(in crate::domain) struct House {
     pub to_visit: BTreeSet<MarketId>,
 }
 
-impl Keyed for MarketId {
-    fn bucket(&self) -> usize {
-        // The markets of one cell are 1,024 apart.
-        (self.0 ^ (self.0 >> 10)) as usize
-    }
-}
-
 impl Sportsbook {
     pub fn is_empty(&self) -> bool {
         self.house == House::default() && self.listings.count() == 0
     }
 
     /// The format's additions follow the maps, whose values have a fixed encoding.
-    pub fn chunks(&self, format: u16) -> impl Iterator<Item = Vec<u8>> + Send {
+    pub fn chunks(&self, rules: &Rules) -> impl Iterator<Item = Vec<u8>> + Send {
         let Tickets { live, holders, watches } = &self.tickets;
         let house = std::iter::once_with(|| plain::write(&self.house, Vec::new()));
         let additions = std::iter::once_with(|| {
@@ -58,16 +50,16 @@ impl Sportsbook {
             write_parts(&self.listings, |listing| &listing.supplement, bytes)
         });
         let maps = live.chunks().chain(holders.chunks()).chain(watches.chunks()).chain(self.listings.chunks());
-        house.chain(maps).chain(additions.take(usize::from(format >= BOOK_SAFEGUARDS)))
+        house.chain(maps).chain(additions.take(usize::from(rules.book_safeguards)))
     }
 
-    pub fn read(bytes: &mut &[u8], format: u16) -> Result<Self, ReadError> {
+    pub fn read(bytes: &mut &[u8], rules: &Rules) -> Result<Self, ReadError> {
         let house;
         (house, *bytes) = postcard::take_from_bytes(bytes)?;
         let mut tickets =
             Tickets { live: Buckets::read(bytes)?, holders: Buckets::read(bytes)?, watches: Buckets::read(bytes)? };
         let mut listings: Buckets<MarketId, Listing> = Buckets::read(bytes)?;
-        if format >= BOOK_SAFEGUARDS {
+        if rules.book_safeguards {
             read_parts(bytes, &mut tickets.live, |live| &mut live.booking)?;
             read_parts(bytes, &mut tickets.live, |live| &mut live.void_legs)?;
             read_parts(bytes, &mut tickets.watches, |watch| &mut watch.race)?;

@@ -1,16 +1,17 @@
 //! A ticket as the customer asks for it, and as the house has accepted it.
 
-use std::{fmt, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{EachWay, line_count};
 use crate::domain::{
-    containers::buckets::Keyed,
-    listing::validation::{InvalidField, require, within},
-    money::ledger::Account,
-    types::{AccountId, MarketId, Minor, Reference, RunnerId, WinFraction},
+    ledger::Account,
+    types::{
+        AccountId, MarketId, Minor, Reference, RunnerId, TicketId, WinFraction,
+        validation::{InvalidField, require, within},
+    },
 };
 
 pub const LEGS_MAX: usize = 20;
@@ -18,34 +19,6 @@ pub const LEGS_MAX: usize = 20;
 pub const TICKETS_MAX: usize = 10_000;
 /// Fixed odds in hundredths. They need not be on the exchange's ladder.
 pub const PRICES: RangeInclusive<u32> = 101..=100_000;
-
-/// Unique in the cluster: `(cell + 1) << 40 | n`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct TicketId(pub u64);
-
-impl TicketId {
-    /// The `n`-th ticket of a cell.
-    pub fn new(cell: u16, n: u64) -> Self {
-        Self((u64::from(cell) + 1) << 40 | n)
-    }
-
-    pub fn cell(self) -> Option<u16> {
-        (self.0 >> 40).checked_sub(1)?.try_into().ok()
-    }
-}
-
-impl fmt::Display for TicketId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl Keyed for TicketId {
-    fn bucket(&self) -> usize {
-        self.0 as usize
-    }
-}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TicketRequest {
@@ -181,13 +154,13 @@ impl Ticket {
     }
 
     /// The stake of the lines whose legs are all void.
-    pub(in crate::domain) fn void_stake(&self) -> Minor {
+    pub(crate) fn void_stake(&self) -> Minor {
         let void = self.legs.iter().filter(|leg| leg.win == Some(LegResult::Void)).count();
         Minor(self.unit.0 * line_count(void, &self.sizes, self.each_way) as i64)
     }
 
     /// The ledger account that holds the stake until the ticket is decided.
-    pub(in crate::domain) fn stake_account(&self) -> Account {
+    pub(crate) fn stake_account(&self) -> Account {
         Account::Ticket(self.ticket, self.account)
     }
 }

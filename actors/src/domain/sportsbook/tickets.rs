@@ -8,18 +8,17 @@ use std::{
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::{
-    Exposure, LegResult, LegRisk, Outcome, Race, Ticket, TicketId, TicketStatus, booking::Booking, filed::FiledTickets,
-    line_count, returns::DEDUCTION_MAX,
-};
+use super::{Exposure, LegResult, LegRisk, Ticket, TicketStatus, booking::Booking, filed::FiledTickets, line_count};
 use crate::domain::{
     containers::{buckets::Buckets, paging::above, shared},
     ordering::batch::BatchRefusal,
-    types::{AccountId, MarketId, Minor, Reference, Refusal},
+    reads::outcome::{Outcome, Race},
+    trading::deductions::DEDUCTION_MAX,
+    types::{AccountId, MarketId, Minor, Reference, Refusal, TicketId},
 };
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::domain) struct Tickets {
+pub(crate) struct Tickets {
     pub live: Buckets<TicketId, LiveTicket>,
     pub holders: Buckets<AccountId, Holder>,
     pub watches: Buckets<MarketId, Watch>,
@@ -27,7 +26,7 @@ pub(in crate::domain) struct Tickets {
 
 /// A ticket, and what its cell needs to accept and settle it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::domain) struct LiveTicket {
+pub(crate) struct LiveTicket {
     pub ticket: Ticket,
     /// The hash of the request.
     pub content: u64,
@@ -50,7 +49,7 @@ pub(in crate::domain) struct LiveTicket {
 
 /// One account's tickets.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::domain) struct Holder {
+pub(crate) struct Holder {
     /// Includes the tickets that were refused lately.
     pub live: BTreeMap<Reference, TicketId>,
     pub filed: FiledTickets,
@@ -58,7 +57,7 @@ pub(in crate::domain) struct Holder {
 
 /// A market on which tickets of this cell depend.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::domain) struct Watch {
+pub(crate) struct Watch {
     pub outcome: Outcome,
     #[serde(with = "shared")]
     tickets: Arc<BTreeSet<TicketId>>,

@@ -5,11 +5,11 @@
 
 use std::{collections::BTreeMap, iter};
 
-use super::ladder::Tick;
-use crate::domain::{
-    reads::views::{BookView, RunnerBook},
-    types::{Minor, Side},
+use super::{
+    depth::{BookView, RunnerBook},
+    ladder::Tick,
 };
+use crate::domain::types::{Minor, Side};
 
 /// Runners in a market with cross-matching.
 pub const RUNNERS_MAX: usize = 32;

@@ -8,6 +8,8 @@
 pub(super) mod auction;
 pub mod book;
 pub mod cross;
+pub mod deductions;
+pub mod depth;
 pub mod ladder;
 pub mod lines;
 pub mod position;

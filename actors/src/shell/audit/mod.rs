@@ -25,11 +25,7 @@ use super::{
 };
 use crate::{
     api::{ApiError, Details, Response},
-    domain::{
-        cell::Cell,
-        command::{AuditPart, Command},
-        sportsbook::HouseTotals,
-    },
+    domain::{cell::Cell, command::Command, ledger::audit::AuditPart, sportsbook::HouseTotals},
 };
 
 /// Audits begin in this cell, so it knows every audit number in use.

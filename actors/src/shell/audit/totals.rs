@@ -2,7 +2,7 @@
 
 use crate::{
     api::{AuditView, LedgerView},
-    domain::command::AuditPart,
+    domain::ledger::audit::AuditPart,
 };
 
 pub fn add_up(parts: &[AuditPart]) -> AuditView {
@@ -44,7 +44,7 @@ mod tests {
     use stakehold_raft::CellId;
 
     use super::*;
-    use crate::domain::money::ledger::{Checkpoint, Totals};
+    use crate::domain::ledger::{Checkpoint, Totals};
 
     #[test]
     fn a_surplus_fails_the_audit_like_a_deficit() {

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{Access, ApiError, Kind, Principal, Request},
-    domain::oversight::login::Scope,
+    domain::customers::keys::Scope,
 };
 
 /// Checks the request's [`Access`] against the principal.

@@ -14,7 +14,7 @@ use crate::{
         journal::{JournalError, JournalRead},
         ledger_log::{LogHandler, LogReplica},
     },
-    domain::{command::Command, oversight::ledger_log::SaltSecret},
+    domain::{command::Command, ledger::log::SaltSecret},
     shell::{
         failure::Failure,
         router::{

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::{
     domain::{
-        command::{Command, Verdict},
-        oversight::admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Attributed},
-        types::{AccountId, Refusal},
+        command::{AdminCommand, Attributed, Command, Verdict},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        types::{AccountId, Actor, Refusal},
     },
     shell::{
         failure::Failure,
@@ -106,17 +106,17 @@ impl Direct for AdminRequest {
         let command = match self {
             Self::Read(_, query) => {
                 if let AdminQuery::Preview(correction) = query {
-                    formats::require(&leader.replica, correction.fix.format(), "A correction").await?;
+                    formats::require(&leader.replica, |rules| correction.fix.is_allowed(rules), "A correction").await?;
                 }
                 leader.replica.read_barrier().await?;
                 return Ok(leader.replica.read(|cell| cell.query_admin(query)));
             }
             Self::Change { actor, reason, command } => {
-                formats::require(&leader.replica, command.format(), "This call").await?;
+                formats::require(&leader.replica, |rules| command.is_allowed(rules), "This call").await?;
                 attribute(leaders, leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Correct { actor, reason, correction } => {
-                formats::require(&leader.replica, correction.fix.format(), "A correction").await?;
+                formats::require(&leader.replica, |rules| correction.fix.is_allowed(rules), "A correction").await?;
                 attribute(leaders, leader, *actor, reason, Command::Correct(correction.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),

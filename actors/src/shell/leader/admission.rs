@@ -24,7 +24,7 @@ use crate::{
     api::ApiError,
     domain::{
         command::Command,
-        oversight::login::{Asker, LoginAction},
+        customers::login::{Asker, LoginAction},
         sportsbook::BookCommand,
     },
     shell::{failure::BUSY, limits::Limits},

@@ -9,7 +9,7 @@ use stakehold_raft::{meta::MetaOr, timer};
 use tokio::{sync::Mutex, time::Instant};
 
 use super::cell::CellLeader;
-use crate::domain::{cell::Cell, command::Command, ordering::deadlines::STEP_PAUSE_MS};
+use crate::domain::{cell::Cell, command::Command, deadlines::STEP_PAUSE_MS};
 
 /// The rest after a step, as a multiple of its time.
 const REST: u32 = 2;

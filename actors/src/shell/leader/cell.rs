@@ -24,8 +24,9 @@ use super::{
 use crate::{
     domain::{
         cell::Cell,
-        command::{Command, Effect, OrderKey, Verdict},
+        command::{Command, Effect, Verdict},
         market::Market,
+        ordering::instruction::OrderKey,
         types::{AccountId, MarketId},
     },
     shell::{

@@ -2,25 +2,25 @@
 
 use crate::{
     api::ApiError,
-    domain::cell::Cell,
+    domain::{cell::Cell, past::format, rules::Rules},
     shell::{failure::Failure, replica::CellReplica},
 };
 
-/// The cell's format. One below `needed` is confirmed by a quorum first.
-pub async fn current(replica: &CellReplica, needed: u16) -> Result<u16, Failure> {
-    if replica.read(Cell::format) < needed {
+/// Whether the cell's rules allow something. A no is confirmed by a quorum first.
+pub async fn allow(replica: &CellReplica, is_allowed: impl Fn(&Rules) -> bool) -> Result<bool, Failure> {
+    if !is_allowed(replica.read(Cell::rules)) {
         // A new leader may not have applied the entry that raised the format yet.
         replica.read_barrier().await?;
     }
-    Ok(replica.read(Cell::format))
+    Ok(is_allowed(replica.read(Cell::rules)))
 }
 
 /// `what` is the subject of the error message.
-pub async fn require(replica: &CellReplica, needed: u16, what: &str) -> Result<(), Failure> {
-    let format = current(replica, needed).await?;
-    if format >= needed {
+pub async fn require(replica: &CellReplica, is_allowed: impl Fn(&Rules) -> bool, what: &str) -> Result<(), Failure> {
+    if allow(replica, &is_allowed).await? {
         return Ok(());
     }
+    let (needed, format) = (format::first_that(is_allowed), replica.read(Cell::format));
     Err(Failure::Api(ApiError::Invalid(format!(
         "{what} needs format {needed}, and its cell has format {format}; upgrade every node and remove `format` from \
          its configuration."

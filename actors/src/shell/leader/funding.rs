@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     api::{ApiError, RequestId},
-    domain::command::{Command, Fund, OrderKey, Verdict},
+    domain::{
+        command::{Command, Verdict},
+        ordering::instruction::{Fund, OrderKey},
+    },
     shell::{
         failure::Failure,
         router::{

@@ -12,7 +12,7 @@ use stakehold_raft::NodeId;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Leaders, funding};
-use crate::{domain::command::Fund, shell::failure::Failure};
+use crate::{domain::ordering::instruction::Fund, shell::failure::Failure};
 
 /// An order's handle to its call's batch. An order has at most one attempt queued, which bounds the channel.
 #[derive(Clone)]

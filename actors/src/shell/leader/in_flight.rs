@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::{MostlyOne, lock, reply::Accepted};
 use crate::{
     domain::{
-        command::{Instruction, OrderKey},
+        ordering::instruction::{Instruction, OrderKey},
         types::{Minor, OrderView, Refusal},
     },
     shell::failure::Failure,
@@ -139,7 +139,7 @@ impl InFlightOrder {
 mod tests {
     use super::*;
     use crate::domain::{
-        command::Replacement,
+        ordering::instruction::Replacement,
         types::{AccountId, MarketId, OrderId, Reference},
     };
 

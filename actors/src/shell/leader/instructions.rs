@@ -3,7 +3,7 @@
 use super::MostlyOne;
 use crate::{
     api::{NewOrder, Request},
-    domain::command::{IndexedReplacement, Instruction, Replacement},
+    domain::ordering::instruction::{IndexedReplacement, Instruction, Replacement},
 };
 
 pub fn of(request: &Request) -> MostlyOne<Instruction> {

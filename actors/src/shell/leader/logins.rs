@@ -13,7 +13,7 @@ use crate::{
     api::ApiError,
     domain::{
         command::{Command, Verdict},
-        oversight::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
+        customers::login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
         failure::Failure,
@@ -51,7 +51,7 @@ impl Direct for LoginRequest {
         match self {
             Self::Change(command) => {
                 if let LoginAction::Person(action) = &command.action {
-                    formats::require(replica, action.format(), "This call").await?;
+                    formats::require(replica, |rules| action.is_allowed(rules), "This call").await?;
                 }
                 let actor = if let Holder::Account(account) = command.holder { account } else { COMMON_ACTOR };
                 match leader.wallet_command(actor, Command::Login(command.clone())).await? {

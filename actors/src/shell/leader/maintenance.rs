@@ -14,11 +14,11 @@ use crate::{
     domain::{
         cell::Cell,
         command::Command,
-        format::CLUSTER_SETTINGS,
-        oversight::{
+        customers::{
             login::{Asker, Holder, LoginAction, LoginCommand},
             person::{Details, PersonAction},
         },
+        past::format::CLUSTER_SETTINGS,
         types::{AccountId, MarketId},
     },
     shell::{

@@ -26,7 +26,8 @@ use crate::{
     api::WhichOrder,
     domain::{
         cell::views::Needed,
-        command::{Command, Instruction, OrderKey},
+        command::Command,
+        ordering::instruction::{Instruction, OrderKey},
         types::Refusal,
     },
     shell::{failure::Failure, replica::CellReplica},

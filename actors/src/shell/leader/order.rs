@@ -24,11 +24,14 @@ use crate::{
     api::{ApiError, RequestId},
     domain::{
         cell::views::Needed,
-        command::{Action, Admission, Command, Fund, Instruction, OrderKey, Verdict},
+        command::{Command, Verdict},
         market::{Forecast, Market},
-        money::wallet::MAX_BALANCE,
-        ordering::delay::LATENESS_MS_MAX,
+        ordering::{
+            delay::LATENESS_MS_MAX,
+            instruction::{Action, Admission, Fund, Instruction, OrderKey},
+        },
         types::{Minor, Refusal},
+        wallet::MAX_BALANCE,
     },
     shell::{failure::Failure, replica::CellReplica, trace::Span},
 };
@@ -211,7 +214,7 @@ impl OrderTask {
         }
         self.replica.read(|cell| {
             let market = cell.market(order.market)?;
-            forecast.get_or_insert_with(|| Forecast::begin(market, order.account)).add(market, order, cell.format())
+            forecast.get_or_insert_with(|| Forecast::begin(market, order.account)).add(market, order, cell.rules())
         })
     }
 

@@ -12,7 +12,7 @@ use stakehold_raft::{host::Leadership, machine::Stamp};
 
 use super::lock;
 use crate::{
-    domain::{command::OrderKey, market::Market, types::MarketId},
+    domain::{market::Market, ordering::instruction::OrderKey, types::MarketId},
     shell::{replica::CellReplica, router::call::BET_DELAY_MAX_MS},
 };
 

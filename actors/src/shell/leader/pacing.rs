@@ -14,8 +14,8 @@ use crate::{
     api::ApiError,
     domain::{
         cell::Cell,
-        command::{Action, Instruction},
         market::Assumed,
+        ordering::instruction::{Action, Instruction},
         types::{AccountId, Refusal},
     },
     shell::{limits::Limits, work::Debts},
@@ -97,7 +97,7 @@ impl Pacing {
             let work = WORK_PER_MAKER * makers.checked_sub(MAKERS_FREE).filter(|charged| *charged > 0)? as u32;
             ledgers.booked.charge(account, work);
             let is_funded_first =
-                matches!(instruction.action(), Action::Place(order) if market.is_funded_first(order, cell.format()));
+                matches!(instruction.action(), Action::Place(order) if market.is_funded_first(order, cell.rules()));
             Some(Box::new(Turn {
                 ledgers: ledgers.clone(),
                 account,

@@ -15,11 +15,10 @@ use crate::{
     domain::{
         cell::Cell,
         command::Command,
-        money::payments::{
-            Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider, StaffStep,
-            StaffTerms,
+        payments::{
+            Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, StaffStep, StaffTerms,
         },
-        types::{AccountId, Minor, Reference, Refusal},
+        types::{AccountId, Minor, Provider, Reference, Refusal},
     },
     shell::{
         failure::Failure,

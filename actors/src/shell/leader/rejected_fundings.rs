@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use stakehold_raft::reached;
 
 use super::admission::FUNDING_WAIT_MAX;
-use crate::domain::command::{Fund, OrderKey};
+use crate::domain::ordering::instruction::{Fund, OrderKey};
 
 /// By then, every funding pipelined behind a rejected one has arrived and finished queueing.
 const RETENTION_MS: u64 = 2 * FUNDING_WAIT_MAX.as_millis() as u64;

@@ -20,11 +20,10 @@ use super::{
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
-        command::{Command, Instruction, Verdict},
-        format::RESULTS_REST,
+        command::{Command, Verdict},
         listing::options::MarketOptions,
         matches::MatchAction,
-        ordering::{batch::Batch, delay::DelayRules},
+        ordering::{batch::Batch, delay::DelayRules, instruction::Instruction},
         types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, router::POLL_PAUSE, trace::Span},
@@ -215,7 +214,7 @@ async fn serve_command(
             (Market(market), Command::UpdateMarket { market, update, reference })
         }
         R::Match(call) | R::ConfirmedMatch(call) => {
-            formats::require(&leader.replica, call.format(), "A call on a whole event").await?;
+            formats::require(&leader.replica, |rules| call.is_allowed(rules), "A call on a whole event").await?;
             // Only a creation needs the settings, and a suspension must not wait for them.
             let is_firm = matches!(call.action, MatchAction::Create(_)) && leader.settings.rules()?.default_firm_delay;
             (Match(call.event), Command::Match { call, is_firm })
@@ -289,7 +288,7 @@ async fn serve_command(
     };
     let replica = &leader.replica;
     // The last known setting will do, because a result must stop the betting even while cell 0 is down.
-    let command = match rests && formats::current(replica, RESULTS_REST).await? >= RESULTS_REST {
+    let command = match rests && formats::allow(replica, |rules| rules.results_rest).await? {
         true => Command::Resting { rest_s: leader.settings.applied().rules.result_rest_s, command: Box::new(command) },
         false => command,
     };

@@ -13,7 +13,7 @@ use crate::{
     api::ApiError,
     domain::{
         cell::{Cell, views::Needed},
-        command::{Action, Instruction},
+        ordering::instruction::{Action, Instruction},
         types::AccountId,
     },
 };

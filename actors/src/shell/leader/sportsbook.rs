@@ -19,10 +19,8 @@ use crate::{
     domain::{
         command::{Command, Verdict},
         containers::paging::Paged,
-        format::{BOUNDED_ACTS, CONSISTENT_PRICES},
-        oversight::admin::Role,
         sportsbook::{BookCommand, OddsSource, TicketStatus},
-        types::Refusal,
+        types::{Refusal, Role},
     },
     shell::{
         failure::{BUSY, Failure},
@@ -102,7 +100,7 @@ pub async fn serve(
             (BookCommand::SetOdds { market, odds }, Some(BookRequest::Odds { market }))
         }
         BookRequest::SetMatchOdds { event, odds } => {
-            formats::require(&leader.replica, CONSISTENT_PRICES, "Pricing a whole match").await?;
+            formats::require(&leader.replica, |rules| rules.consistent_prices, "Pricing a whole match").await?;
             (BookCommand::SetMatchOdds { event, odds }, None)
         }
         BookRequest::Place(_)
@@ -120,7 +118,7 @@ pub async fn serve(
         && sends_prices
         && staff.maker().is_some()
         && !roles.has(Role::Odds)
-        && formats::current(&leader.replica, BOUNDED_ACTS).await? >= BOUNDED_ACTS
+        && formats::allow(&leader.replica, |rules| rules.bounded_acts).await?
     {
         return Err(ApiError::Forbidden.into());
     }

@@ -7,9 +7,8 @@ use crate::{
     api::ApiError,
     domain::{
         cell::Cell,
-        format::UNPAID_WITHDRAWALS,
-        money::payments::StaffTerms,
-        oversight::admin::{AdminOutcome, AdminQuery, AdminRequest},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        payments::StaffTerms,
         types::Refusal,
     },
     shell::{failure::Failure, limits::Rules},
@@ -31,7 +30,7 @@ pub async fn terms(
     let Some(terms) = rules.staff_payouts else { return Ok(None) };
     let why = if !rules.staff_payouts_by_default {
         return Ok(Some(terms));
-    } else if formats::current(&leader.replica, UNPAID_WITHDRAWALS).await? < UNPAID_WITHDRAWALS {
+    } else if !formats::allow(&leader.replica, |rules| rules.unpaid_withdrawals).await? {
         NOT_UPGRADED
     } else if has_unpaid_withdrawals(leaders).await? {
         UNDECIDED

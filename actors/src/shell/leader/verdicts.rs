@@ -4,8 +4,8 @@ use super::in_flight::OrderVerdict;
 use crate::{
     api::{ApiError, Response},
     domain::{
-        command::{Instruction, Verdict},
-        ordering::{batch::Batch, cash_out::CashOut},
+        command::Verdict,
+        ordering::{batch::Batch, cash_out::CashOut, instruction::Instruction},
         types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},

@@ -18,7 +18,10 @@ use super::{
     reply::Accepted,
 };
 use crate::{
-    domain::command::{Command, Fund, Verdict},
+    domain::{
+        command::{Command, Verdict},
+        ordering::instruction::Fund,
+    },
     shell::{
         failure::{BUSY, Failure},
         replica::{CellReplica, Proposal},

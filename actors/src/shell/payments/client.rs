@@ -4,7 +4,10 @@ use futures::future::BoxFuture;
 
 use crate::{
     api::ApiError,
-    domain::money::payments::{Observation, PaymentId, PaymentView, Provider},
+    domain::{
+        payments::{Observation, PaymentId, PaymentView},
+        types::Provider,
+    },
 };
 
 /// Why a step must be repeated. It never means that the payment has failed.

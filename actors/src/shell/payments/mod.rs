@@ -1,4 +1,4 @@
-//! Connects the cells' [payments](crate::domain::money::payments) to their providers.
+//! Connects the cells' [payments](crate::domain::payments) to their providers.
 //!
 //! - `steps`: takes the next step of each unfinished payment in the cells that this node leads.
 //! - `reconcile`: compares the exchange's payments with the providers' lists.
@@ -21,16 +21,11 @@ use super::exchange::Exchange;
 use crate::{
     api::ApiError,
     domain::{
-        format::PAID_ONCE,
-        money::{
-            decimals::Decimals,
-            payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Provider},
-        },
-        oversight::{
-            admin::{Actor, AdminRequest},
-            cases::{Finding, Rule, Subject},
-        },
-        types::Refusal,
+        customers::cases::{Finding, Rule, Subject},
+        oversight::AdminRequest,
+        past::format::PAID_ONCE,
+        payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
+        types::{Actor, Provider, Refusal, decimals::Decimals},
     },
 };
 

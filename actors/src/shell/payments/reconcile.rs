@@ -10,8 +10,8 @@ use crate::{
     api::{ApiError, Call, Principal, Request, Response, payments::PaymentRequest},
     domain::{
         containers::paging::ROWS_MAX,
-        money::payments::{Flow, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView},
-        oversight::cases::DAY_MS,
+        customers::cases::DAY_MS,
+        payments::{Flow, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView},
     },
     shell::replica::hold::Gap,
 };

@@ -12,8 +12,11 @@ use crate::{
     domain::{
         archive::filed_answers::{AnswerSearch, Answers},
         cell::Cell,
-        command::Instruction,
-        ordering::batch::{Amendments, BatchRefusal},
+        command::Verdict,
+        ordering::{
+            batch::{Amendments, BatchRefusal},
+            instruction::Instruction,
+        },
         retries::references::Key,
         types::{AccountId, MarketId, Refusal},
     },
@@ -50,7 +53,8 @@ impl Queries {
                 && let Some(key) = amendments_key(call)
                 && served == Err(Refusal::MarketFinal.into())
             {
-                cancel::amended(leaders, leader, call, answers.amended(key, call)).await?
+                let verdict = answers.amended(key, call).map_or_else(Verdict::Refused, Verdict::from);
+                cancel::amended(leaders, leader, call, verdict).await?
             } else {
                 respond(request, served, &answers)?
             };

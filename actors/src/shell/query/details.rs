@@ -3,8 +3,8 @@
 use crate::{
     api::{Details, Kind, Request, Response},
     domain::{
-        archive::filed_answers::OrderExtras, cell::Cell, money::wallet::Wallet, ordering::order_details::OrderFacts,
-        types::OrderView,
+        archive::filed_answers::OrderExtras, cell::Cell, ordering::order_details::OrderFacts, types::OrderView,
+        wallet::Wallet,
     },
 };
 

@@ -6,10 +6,10 @@ use super::Queries;
 use crate::{
     api::{Details, OrdersPage},
     domain::{
-        archive::filed_details::Selection,
         cell::Orders,
         containers::paging::Paged,
         ordering::order_details::{OrderDetail, OrderFacts, PAGE_FILLS_MAX},
+        reads::bet_result::Selection,
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},

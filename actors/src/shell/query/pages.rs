@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use super::fan_out::FanOut;
 use crate::{
     api::{ApiError, Response},
-    domain::{containers::paging::Paged, listing::browse::Browsed, money::payments::PaymentView},
+    domain::{containers::paging::Paged, listing::browse::Browsed, payments::PaymentView},
     shell::router::call::LocalHandler,
 };
 

@@ -8,7 +8,7 @@ use stakehold_raft::timer;
 use super::fan_out::FanOut;
 use crate::{
     api::{Request, Response, StatementLine},
-    domain::{archive::statement::LineKind, reads::cleared::ClearedAmounts, types::AccountId},
+    domain::{reads::cleared::ClearedAmounts, types::AccountId, wallet::statement::LineKind},
     shell::router::call::LocalHandler,
 };
 

@@ -12,14 +12,12 @@ use stakehold_raft::{
 
 use crate::{
     domain::{
+        acts::ActOutcome,
         cell::Cell,
         command::{Command, Verdict},
+        corrections::Correction,
         matches::{MatchAction, Scoreboard},
-        oversight::{
-            admin::{ActOutcome, ApprovalId},
-            corrections::Correction,
-        },
-        types::{AccountId, EventId, MarketId, MarketResult, Minor, Reference, RunnerId},
+        types::{AccountId, ApprovalId, EventId, MarketId, MarketResult, Minor, Reference, RunnerId},
     },
     shell::replica::ExchangeMachine,
 };

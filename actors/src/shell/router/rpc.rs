@@ -10,13 +10,12 @@ use crate::{
         stats::Counts,
     },
     domain::{
-        command::{AuditPart, Fund},
+        customers::login::{LoginOutcome, LoginRequest},
+        ledger::audit::AuditPart,
         listing::catalogue::MarketState,
-        money::payments::PaymentCommand,
-        oversight::{
-            admin::{AdminOutcome, AdminRequest},
-            login::{LoginOutcome, LoginRequest},
-        },
+        ordering::instruction::Fund,
+        oversight::{AdminOutcome, AdminRequest},
+        payments::PaymentCommand,
         sportsbook::{HouseTotals, PricedTicket},
     },
     shell::{failure::Failure, trace::SpanContext},

@@ -39,7 +39,7 @@ pub struct CellGauge {
     /// The total debt of the cell's accounts, in minor units.
     pub owed: i64,
     pub halted: bool,
-    /// See [`format`](mod@crate::domain::format).
+    /// See [`format`](mod@crate::domain::past::format).
     pub format: u16,
 }
 

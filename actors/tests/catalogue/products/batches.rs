@@ -1,6 +1,6 @@
 //! Atomic batches, amendments and heartbeat reports.
 
-use stakehold_actors::domain::command::WhichOrder;
+use stakehold_actors::domain::ordering::instruction::WhichOrder;
 
 use super::*;
 

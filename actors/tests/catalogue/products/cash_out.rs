@@ -2,10 +2,10 @@
 
 use rand::{prelude::*, rngs::StdRng};
 use stakehold_actors::domain::{
+    customers::protection::{LimitKey, LimitKind, Period, ProtectionChange},
     ordering::cash_out::{
         ANY_VALUE, CANCELS_MAX, CashOut, CashOutRecord, CashedOut, FILLS_MAX, HEDGES_MAX, Quote, WHOLE_BP,
     },
-    oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
     retries::references::Key,
     trading::ladder::Tick,
     types::OrderRequest,

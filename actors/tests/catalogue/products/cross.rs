@@ -1,6 +1,6 @@
 //! Cross-matching: worked examples, the dry run, and the house's money.
 
-use stakehold_actors::domain::{money::ledger::Account, trading::cross::with_virtual};
+use stakehold_actors::domain::{ledger::Account, trading::cross::with_virtual};
 
 use super::*;
 

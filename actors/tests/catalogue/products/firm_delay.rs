@@ -3,10 +3,9 @@
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        command::Replacement,
+        customers::protection::ProtectionChange,
         listing::catalogue::MarketUpdate,
-        ordering::{cash_out::WHOLE_BP, delay::DelayRules},
-        oversight::protection::ProtectionChange,
+        ordering::{cash_out::WHOLE_BP, delay::DelayRules, instruction::Replacement},
     },
 };
 

@@ -2,8 +2,8 @@
 
 use stakehold_actors::domain::{
     ordering::order_details::BetOutcome,
-    trading::lines::{LineKind, Score},
-    types::RunnerDefinition,
+    trading::lines::LineKind,
+    types::{RunnerDefinition, Score},
 };
 
 use super::*;

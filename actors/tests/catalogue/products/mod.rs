@@ -12,8 +12,7 @@ mod starting_price;
 
 use stakehold_actors::domain::{
     cell::views::Needed,
-    command::{Command, Effect, Fund, Instruction, Verdict},
-    format,
+    command::{Command, Effect, Verdict},
     listing::{
         catalogue::{Catalogue, MarketFlags},
         options::{MarketOptions, NonRunners},
@@ -21,10 +20,12 @@ use stakehold_actors::domain::{
     market::Market,
     ordering::{
         batch::{Amendment, Amendments, Batch, BatchOrder, BatchOutcome, NewOrder},
+        instruction::{Fund, Instruction},
         starting_price::SpTerms,
     },
-    reads::market_data::TradesQuery,
-    records::{FillKind, Record},
+    past::format,
+    reads::{fills::FillKind, market_data::TradesQuery},
+    records::Record,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence, Refusal,
         RunnerId,

@@ -2,7 +2,10 @@
 //! number.
 
 use rand::{prelude::*, rngs::StdRng};
-use stakehold_actors::domain::{command::Replacement, ordering::starting_price::OrderType, trading::ladder::Tick};
+use stakehold_actors::domain::{
+    ordering::{instruction::Replacement, starting_price::OrderType},
+    trading::ladder::Tick,
+};
 
 use super::{model::Model, *};
 

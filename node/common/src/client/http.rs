@@ -21,10 +21,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use stakehold_actors::{
     api::{Details, Request, Response},
-    domain::{
-        money::decimals::Decimals,
-        types::{AccountId, MarketId},
-    },
+    domain::types::{AccountId, MarketId, decimals::Decimals},
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite},

@@ -12,11 +12,11 @@ use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
+        customers::protection::{LimitKey, ProtectionChange},
         ordering::{
             batch::{Amendments, Batch},
             cash_out::CashOut,
         },
-        oversight::protection::{LimitKey, ProtectionChange},
         types::{AccountId, MarketId, OrderId, Reference},
     },
 };

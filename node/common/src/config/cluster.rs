@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use reqwest::Url;
 use stakehold_actors::{
     domain::{
-        money::{decimals::Decimals, payments::Currency},
-        oversight::person::Gates,
+        customers::person::Gates,
+        types::decimals::{Currency, Decimals},
     },
     shell::settings::{Ballot, CURRENCY, DECIMALS, PROVIDERS, SET, Settings},
 };

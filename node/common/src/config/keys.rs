@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use stakehold_actors::domain::format;
+use stakehold_actors::domain::past::format;
 use strsim::levenshtein;
 
 /// The type of a setting's value.

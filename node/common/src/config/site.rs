@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use reqwest::Url;
 use serde::Deserialize;
-use stakehold_actors::domain::oversight::person::Gate;
+use stakehold_actors::domain::customers::person::Gate;
 
 use super::{
     ConfigError,

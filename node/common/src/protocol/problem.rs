@@ -7,9 +7,8 @@ use stakehold_actors::{
     api::ApiError,
     domain::{
         ordering::{batch::BatchRefusal, starting_price::LIABILITY_MIN},
-        oversight::admin::ApprovalId,
         trading::ladder::Tick,
-        types::{Reference, Refusal},
+        types::{ApprovalId, Reference, Refusal},
     },
 };
 

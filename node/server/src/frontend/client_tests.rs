@@ -10,24 +10,24 @@ use stakehold_actors::{
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
+        customers::protection::{LimitKey, LimitKind, Period, ProtectionChange},
         listing::{
             catalogue::MarketUpdate,
-            filters::{EventFilter, MarketFilter, TimeRange},
+            filters::{EventFilter, MarketFilter},
             options::MarketOptions,
         },
         matches::{MatchAction, MatchCall},
-        money::payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
         ordering::{
             batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
             cash_out::CashOut,
             starting_price::SpTerms,
         },
-        oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
-        reads::market_data::{HistoryQuery, TradesQuery},
-        sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketId, TicketRequest},
+        payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
+        reads::market_data::{HistoryQuery, TimeRange, TradesQuery},
+        sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketRequest},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
-            Reference, Refusal, RunnerId, Side, WinFraction,
+            Reference, Refusal, RunnerId, Side, TicketId, WinFraction,
         },
     },
 };

@@ -27,10 +27,8 @@ use stakehold_actors::{
     },
     domain::{
         cell::Cell,
-        oversight::{
-            admin::{AdminOutcome, AdminRequest},
-            login::{LoginOutcome, LoginRequest},
-        },
+        customers::login::{LoginOutcome, LoginRequest},
+        oversight::{AdminOutcome, AdminRequest},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, Refusal, RunnerDefinition, RunnerId, Side,

@@ -13,10 +13,8 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
-        oversight::{
-            admin::{AdminOutcome, AdminRequest},
-            login::{LoginOutcome, LoginRequest},
-        },
+        customers::login::{LoginOutcome, LoginRequest},
+        oversight::{AdminOutcome, AdminRequest},
         sportsbook::HouseTotals,
         types::MarketId,
     },

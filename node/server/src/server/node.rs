@@ -400,7 +400,7 @@ pub(super) fn host_config(config: &Config, founding: &FoundingRecord, keys: Keyr
     host.replicas = usize::from(founding.replicas);
     host.found = found;
     host.format = config.format;
-    host.oldest_format = stakehold_actors::domain::format::OLDEST_SERVED;
+    host.oldest_format = stakehold_actors::domain::past::format::OLDEST_SERVED;
     // Keep rollback possible: for every format, some older version cannot read carried-forward log entries.
     host.carry_forward = !config.format_held;
     host.identity = founding.fingerprint();

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use hyper::HeaderMap;
 use reqwest::{Method, header::CONTENT_TYPE};
 use serde_json::json;
-use stakehold_actors::domain::{money::payments::Provider, oversight::person::Details};
+use stakehold_actors::domain::{customers::person::Details, types::Provider};
 
 use super::payments::connection::Connection;
 use crate::{

@@ -26,7 +26,7 @@ use clap::{ArgMatches, Args, FromArgMatches, parser::ValueSource};
 use serde_json::json;
 use stakehold_actors::{
     api::Principal,
-    domain::money::{decimals::Decimals, payments::Currency},
+    domain::types::decimals::{Currency, Decimals},
 };
 use stakehold_raft::{
     Cells, Grouping, NodeId,

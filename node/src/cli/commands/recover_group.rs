@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, io, path::PathBuf};
 
 use clap::Args;
 use stakehold_actors::{
-    domain::{cell::Cell, format},
+    domain::{cell::Cell, past::format},
     shell::{Hold, kernel::machines, recovery, settings::Electorate},
 };
 use stakehold_raft::{

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use stakehold_actors::domain::{money::decimals::Decimals, records::Record};
+use stakehold_actors::domain::{records::Record, types::decimals::Decimals};
 
 use super::ctl::show;
 use crate::{

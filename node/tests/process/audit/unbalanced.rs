@@ -15,9 +15,10 @@ use stakehold_actors::{
     api::Principal,
     domain::{
         cell::Cell,
-        command::{Command, CreditKind, CreditLine, Message, Verdict},
-        format,
+        command::{Command, Message, Verdict},
+        past::format,
         types::{AccountId, MarketId, Minor},
+        wallet::transfers::{CreditKind, CreditLine},
     },
     shell::Limits,
 };

@@ -1,14 +1,14 @@
 //! Withdrawals that staff pay, in one cell.
 
 use stakehold_actors::domain::{
-    command::{Command, Fund, Instruction, Verdict},
-    money::payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
-    ordering::batch::{Batch, BatchOrder, NewOrder},
-    oversight::{
-        admin::{Actor, AdminCommand, StaffId, Standing},
-        cases::Rule,
+    command::{AdminCommand, Command, Verdict},
+    customers::{cases::Rule, restrictions::Standing},
+    ordering::{
+        batch::{Batch, BatchOrder, NewOrder},
+        instruction::{Fund, Instruction},
     },
-    types::{AccountId, MarketDefinition, MarketResult, Minor, Reference, Refusal, RunnerId, Side},
+    payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
+    types::{AccountId, Actor, MarketDefinition, MarketResult, Minor, Reference, Refusal, RunnerId, Side, StaffId},
 };
 use stakehold_raft::{Machine, Out};
 

@@ -2,8 +2,9 @@
 
 use stakehold_actors::domain::{
     cell::Cell,
-    money::payments::{Facts, Flow, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
-    oversight::{admin::Actor, cases::Rule},
+    customers::cases::Rule,
+    payments::{Facts, Flow, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
+    types::Actor,
 };
 use stakehold_raft::{CellId, Cells, Out};
 

@@ -2,20 +2,15 @@
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Command, Verdict},
-    format,
-    money::{
-        ledger::Account,
-        payments::{
-            Currency, Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus,
-            PaymentView, Provider, Step,
-        },
+    command::{AdminCommand, Attributed, Command, Verdict},
+    customers::cases::{CaseQuery, Rule},
+    ledger::Account,
+    oversight::{AdminOutcome, AdminQuery},
+    past::format,
+    payments::{
+        Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Step,
     },
-    oversight::{
-        admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, Attributed},
-        cases::{CaseQuery, Rule},
-    },
-    types::{AccountId, Minor, Reference, Refusal},
+    types::{AccountId, Actor, Minor, Provider, Reference, Refusal, decimals::Currency},
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};
 

@@ -2,16 +2,14 @@
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::Command,
-    money::payments::{
-        Currency, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, Provider, Step,
-    },
-    oversight::{
-        admin::{AdminCommand, Standing},
+    command::{AdminCommand, Command},
+    customers::{
         cases::Rule,
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
+        restrictions::Standing,
     },
-    types::{Minor, Refusal},
+    payments::{Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, Step},
+    types::{Minor, Provider, Refusal, decimals::Currency},
 };
 use stakehold_raft::{CellId, Cells};
 

@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use serde_json::{Value, json};
 use stakehold::protocol::payments::signature::WebhookKey;
-use stakehold_actors::domain::{money::payments::Provider, types::Minor};
+use stakehold_actors::domain::types::{Minor, Provider};
 
 use crate::payments::site::{Site, id};
 

@@ -10,8 +10,8 @@ use futures::{FutureExt as _, StreamExt as _, channel::mpsc, future::BoxFuture};
 use stakehold_actors::{
     api::*,
     domain::{
-        format,
         market::{Changes, Market, PlaceError},
+        past::format,
         types::*,
     },
 };

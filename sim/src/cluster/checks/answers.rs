@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{ApiError, CancelReport, Request, Response, sportsbook::BookResponse},
     domain::{
-        command::{Action, Command, Instruction, Verdict},
+        command::{Command, Verdict},
+        ordering::instruction::{Action, Instruction},
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
     },
     shell::Limits,

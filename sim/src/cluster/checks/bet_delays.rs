@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Admission, Command, Effect, Instruction},
+    command::{Command, Effect},
     market::Market,
+    ordering::instruction::{Admission, Instruction},
     types::{AccountId, MarketId},
 };
 use stakehold_raft::{CellId, replica::Item};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use stakehold_actors::{
     api::{ApiError, Request, Response, sportsbook::BookRequest},
-    domain::command::{Instruction, OrderKey},
+    domain::ordering::instruction::{Instruction, OrderKey},
 };
 use stakehold_raft::NodeId;
 

@@ -8,12 +8,11 @@
 use stakehold_actors::{
     api::Request,
     domain::{
+        acts::ActOutcome,
         cell::Cell,
-        command::{Admission, Command, Effect, Fund, Message, OrderKey, Verdict},
-        oversight::{
-            admin::ActOutcome,
-            protection::ProtectionChange::{Exclude, TimeOut},
-        },
+        command::{Command, Effect, Message, Verdict},
+        customers::protection::ProtectionChange::{Exclude, TimeOut},
+        ordering::instruction::{Admission, Fund, OrderKey},
         types::{AccountId, MarketId, OrderId},
     },
 };

@@ -12,7 +12,7 @@ use stakehold_actors::{
     },
     domain::{
         cell::Cell,
-        money::ledger::Totals,
+        ledger::Totals,
         types::{AccountId, MarketId, OrderView, Refusal},
     },
 };

@@ -7,7 +7,8 @@ use stakehold_actors::{
     api::{ApiError, Request, Response, WalletReceipt},
     domain::{
         cell::Cell,
-        command::{Command, Effect, Fund, OrderKey, Verdict},
+        command::{Command, Effect, Verdict},
+        ordering::instruction::{Fund, OrderKey},
         types::{AccountId, MarketId, OrderView, Reference, Refusal},
     },
 };

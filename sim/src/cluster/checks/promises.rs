@@ -10,8 +10,8 @@ mod results;
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    oversight::{admin::Actor, login::LoginOutcome},
-    types::{AccountId, Reference},
+    customers::login::LoginOutcome,
+    types::{AccountId, Actor, Reference},
 };
 use stakehold_raft::{
     CellId,

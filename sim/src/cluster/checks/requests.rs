@@ -12,10 +12,14 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::{ApiError, CancelOrder, NewOrder, Principal, Request, Response},
     domain::{
-        command::{Command, Effect, Fund, IndexedReplacement, Instruction, OrderKey, Replacement, Verdict},
-        format,
+        command::{Command, Effect, Verdict},
         matches::MatchAction,
-        ordering::{batch::Amendment, order_details::OrderRefs},
+        ordering::{
+            batch::Amendment,
+            instruction::{Fund, IndexedReplacement, Instruction, OrderKey, Replacement},
+            order_details::OrderRefs,
+        },
+        past::format,
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
     shell::Limits,

@@ -10,7 +10,7 @@ use std::sync::{
 
 use stakehold_actors::{
     api::ApiError,
-    domain::{format, oversight::admin::Actor},
+    domain::{past::format, types::Actor},
 };
 
 use self::tasks::Task;

@@ -11,9 +11,9 @@ use std::{
 use stakehold_actors::{
     api::{Principal, Request},
     domain::{
-        format,
-        money::payments::{Flow, PaymentStatus, PaymentView, Provider},
-        types::{AccountId, Minor},
+        past::format,
+        payments::{Flow, PaymentStatus, PaymentView},
+        types::{AccountId, Minor, Provider},
     },
 };
 use stakehold_common::fake_books::Books;

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use stakehold_actors::{
-    domain::{cell::Cell, format},
+    domain::{cell::Cell, past::format},
     shell::{Hold, kernel::machines, recovery},
 };
 use stakehold_raft::{

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::{
-    domain::{command::Command, format::CLUSTER_SETTINGS, listing::options::NonRunners},
+    domain::{command::Command, listing::options::NonRunners, past::format::CLUSTER_SETTINGS},
     shell::settings::InForce,
 };
 use stakehold_raft::{

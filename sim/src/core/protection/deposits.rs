@@ -2,11 +2,9 @@
 
 use stakehold_actors::domain::{
     command::Command,
-    money::payments::{
-        Currency, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, Provider, UNFINISHED_MAX,
-    },
-    oversight::protection::LimitKind,
-    types::{Minor, Refusal},
+    customers::protection::LimitKind,
+    payments::{Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, UNFINISHED_MAX},
+    types::{Minor, Provider, Refusal, decimals::Currency},
 };
 
 use super::Run;

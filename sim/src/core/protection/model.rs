@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    oversight::protection::{LimitKey, LimitKind, Period, ProtectionChange},
+    customers::protection::{LimitKey, LimitKind, Period, ProtectionChange},
     types::Refusal,
 };
 use stakehold_raft::machine::Stamp;

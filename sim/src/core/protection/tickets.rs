@@ -2,12 +2,12 @@
 
 use stakehold_actors::domain::{
     command::{Command, Verdict},
-    oversight::protection::LimitKind,
+    customers::protection::LimitKind,
     sportsbook::{
-        BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedTicket, TicketId,
-        TicketRequest, TicketStatus,
+        BookCommand, FeedOdds, HouseTerms, LegRequest, OddsSource, Offer, PricePolicy, PricedTicket, TicketRequest,
+        TicketStatus,
     },
-    types::{MarketId, Minor, RunnerId},
+    types::{MarketId, Minor, RunnerId, TicketId},
 };
 
 use super::{BALANCE, MARKETS, Run, WALLET};

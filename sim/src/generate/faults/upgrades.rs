@@ -1,7 +1,7 @@
 //! Rolling upgrades and occasional rollbacks. They use their own random stream, so they do not shift the rest of the
 //! plan.
 
-use stakehold_actors::domain::format;
+use stakehold_actors::domain::past::format;
 
 use super::{Kind, QUIET_MS};
 use crate::{

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        matches::MatchAction,
-        money::payments::Flow,
-        oversight::{
-            admin::{Actor, StaffId},
+        customers::{
             person::Gates,
             protection::{LimitKey, LimitKind, Period, ProtectionChange},
         },
-        types::{AccountId, Minor, Reference},
+        matches::MatchAction,
+        payments::Flow,
+        types::{AccountId, Actor, Minor, Reference, StaffId},
     },
 };
 

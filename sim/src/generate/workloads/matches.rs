@@ -7,8 +7,8 @@ use stakehold_actors::{
     domain::{
         listing::events::Event,
         matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, RuledMarket, Scoreboard},
-        trading::lines::{Handicap, Score},
-        types::{EventId, Minor},
+        trading::lines::Handicap,
+        types::{EventId, Minor, Score},
     },
 };
 

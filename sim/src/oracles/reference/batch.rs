@@ -3,9 +3,10 @@
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        command::{Instruction, OrderKey, Verdict},
+        command::Verdict,
         ordering::{
             batch::{Amendment, Amendments, Batch, BatchOutcome, BatchRefusal},
+            instruction::{Instruction, OrderKey},
             starting_price::{OrderType, SpTerms},
         },
         types::{Minor, OrderId, OrderRequest, Refusal},

@@ -1,8 +1,10 @@
 //! Reference cash-out (betting products). It hedges on a copy of the market, and finds each stake by bisection.
 
 use stakehold_actors::domain::{
-    command::OrderKey,
-    ordering::cash_out::{CashOut, CashedOut},
+    ordering::{
+        cash_out::{CashOut, CashedOut},
+        instruction::OrderKey,
+    },
     types::{AccountId, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 

@@ -2,8 +2,9 @@
 //! exchange's own validators.
 
 use stakehold_actors::domain::{
-    command::{Instruction, Verdict},
+    command::Verdict,
     listing::{catalogue::MarketUpdate, events::Event},
+    ordering::instruction::Instruction,
     types::{MarketId, MarketStatus, Refusal},
 };
 use stakehold_raft::ids::kind;

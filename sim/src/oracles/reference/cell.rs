@@ -7,12 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
-        command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
+        command::{AdminCommand, Command, Verdict},
+        corrections::Fix,
         listing::{catalogue::Catalogue, events::Event, options::NonRunners},
-        ordering::{batch::Amendments, cash_out::CashedOut},
-        oversight::{admin::AdminCommand, corrections::Fix},
-        sportsbook::TicketId,
-        types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
+        ordering::{
+            batch::Amendments,
+            cash_out::CashedOut,
+            instruction::{Funded, Instruction, OrderKey},
+        },
+        types::{
+            AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal,
+            TicketId,
+        },
+        wallet::transfers::{CollectKind, CreditKind},
     },
 };
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};

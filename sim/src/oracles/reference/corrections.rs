@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::Verdict,
+    corrections::{Correction, CorrectionMessage, Fix},
     listing::options::NonRunners,
-    oversight::corrections::{Bets, Correction, CorrectionMessage, Fix, SpanLegs},
+    reads::corrections::Bets,
+    sportsbook::SpanLegs,
     types::{AccountId, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
 use stakehold_raft::CellId;

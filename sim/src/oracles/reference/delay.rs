@@ -1,8 +1,9 @@
 //! The reference's firm delay (exchange rules, section 6).
 
 use stakehold_actors::domain::{
-    command::{Action, Admission, CollectKind, CreditKind, Instruction, OrderKey, Replacement, WhichOrder},
+    ordering::instruction::{Action, Admission, Instruction, OrderKey, Replacement, WhichOrder},
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderRequest, OrderView, Refusal},
+    wallet::transfers::{CollectKind, CreditKind},
 };
 use stakehold_raft::machine::Stamp;
 

@@ -2,8 +2,10 @@
 
 use stakehold_actors::domain::{
     archive::filed_answers::Answers,
-    command::{Instruction, OrderKey},
-    ordering::batch::BatchRefusal,
+    ordering::{
+        batch::BatchRefusal,
+        instruction::{Instruction, OrderKey},
+    },
     retries::references::Key,
     types::{MarketId, Refusal},
 };

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{CollectKind, CreditKind},
     types::{AccountId, MarketId, MarketResult},
+    wallet::transfers::{CollectKind, CreditKind},
 };
 
 use super::{

@@ -377,7 +377,7 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         let left = remaining - amount;
-        let is_large_enough = (format >= stakehold_actors::domain::format::CUSTOMER_ALLOWANCES
+        let is_large_enough = (format >= stakehold_actors::domain::past::format::CUSTOMER_ALLOWANCES
             && 2 * left >= self.definition.min_stake.0)
             || self.may_be_new(left, price);
         let fits = left == 0 || is_large_enough && super::rules::liability(left, price) > 0;

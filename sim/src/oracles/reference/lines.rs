@@ -1,10 +1,7 @@
 //! Reference handicaps and goal lines (`docs/football.md`). A bet is two halves, which differ only on a quarter line.
 
 use num_bigint::BigInt;
-use stakehold_actors::domain::{
-    trading::lines::Score,
-    types::{MarketDefinition, MarketResult, RunnerId, WinFraction},
-};
+use stakehold_actors::domain::types::{MarketDefinition, MarketResult, RunnerId, Score, WinFraction};
 
 /// The workload's lines lie within so many goals.
 const GOALS_MAX: u16 = 8;

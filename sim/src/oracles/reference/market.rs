@@ -6,9 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{MarketSummary, MarketView, RunnerView},
     domain::{
-        command::{Admission, Instruction, OrderKey},
         listing::{catalogue::Catalogue, options::NonRunners},
-        ordering::{delay::DelayRules, starting_price::SpTerms},
+        ordering::{
+            delay::DelayRules,
+            instruction::{Admission, Instruction, OrderKey},
+            starting_price::SpTerms,
+        },
         types::{
             AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, RunnerId, Side,

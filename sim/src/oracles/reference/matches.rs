@@ -5,8 +5,7 @@ use stakehold_actors::domain::{
     command::{Command, Verdict},
     listing::{catalogue::MarketUpdate, events::Event, options::NonRunners},
     matches::{Fixture, MatchAction, MatchCall, Rule, RuleKind, Scoreboard},
-    trading::lines::Score,
-    types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, RunnerId, WinFraction},
+    types::{EventId, MarketId, MarketResult, MarketStatus, Persistence, Refusal, RunnerId, Score, WinFraction},
 };
 use stakehold_raft::ids::kind;
 

@@ -2,8 +2,8 @@
 //! next counterparty by a linear scan.
 
 use stakehold_actors::domain::{
-    command::{Action, Instruction, Replacement},
-    format::BOUNDED_WORK,
+    ordering::instruction::{Action, Instruction, Replacement},
+    past::format::BOUNDED_WORK,
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 use stakehold_raft::machine::Stamp;

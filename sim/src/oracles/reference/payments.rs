@@ -6,12 +6,11 @@ use stakehold_actors::{
     api::WalletReceipt,
     domain::{
         command::{Command, Verdict},
-        money::payments::{
+        payments::{
             Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status,
             StaffStep,
         },
-        oversight::admin::Actor,
-        types::{AccountId, Minor, Reference, Refusal},
+        types::{AccountId, Actor, Minor, Reference, Refusal},
     },
 };
 use stakehold_raft::machine::Stamp;

@@ -7,8 +7,10 @@ use stakehold_actors::{
     api::{Trade, WhichOrder},
     domain::{
         cell::views::Needed,
-        command::{Action, Admission, CollectKind, CreditKind, Fund, Funded, Instruction, Message, OrderKey, Verdict},
+        command::{Message, Verdict},
+        ordering::instruction::{Action, Admission, Fund, Funded, Instruction, OrderKey},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal},
+        wallet::transfers::{CollectKind, CreditKind},
     },
 };
 use stakehold_raft::{CellId, machine::Stamp};

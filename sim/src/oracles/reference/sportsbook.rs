@@ -20,11 +20,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
     command::Verdict,
+    reads::outcome::{Outcome, Race},
     sportsbook::{
-        BookCommand, BookMessage, Exposure, FeedOdds, HouseTerms, LegQuestion, LegRisk, LegTerms, Outcome, Race,
-        Reservation, Ticket, TicketId,
+        BookCommand, BookMessage, Exposure, FeedOdds, HouseTerms, LegQuestion, LegRisk, LegTerms, Reservation, Ticket,
     },
-    types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
+    types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId, TicketId},
 };
 use stakehold_raft::CellId;
 

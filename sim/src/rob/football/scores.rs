@@ -4,8 +4,7 @@ use std::{cmp::Ordering, collections::BTreeMap, sync::LazyLock};
 
 use stakehold_actors::domain::{
     matches::{MatchAction, Scoreboard},
-    trading::lines::Score,
-    types::{MarketId, MarketResult, RunnerId},
+    types::{MarketId, MarketResult, RunnerId, Score},
 };
 
 use super::fixture::{call, opened};

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    oversight::corrections::{Impact, SpanLegs},
+    reads::corrections::Impact,
     sportsbook::{
-        Ticket, TicketId,
+        SpanLegs, Ticket,
         tickets::{LiveTicket, Watch},
     },
-    types::{Minor, Refusal},
+    types::{Minor, Refusal, TicketId},
 };
 
 impl Cell {

@@ -8,13 +8,14 @@ use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    ordering::{deadlines::Deadline, delay::LATENESS_MS_MAX},
+    deadlines::Deadline,
+    ordering::delay::LATENESS_MS_MAX,
     sportsbook::{
-        BookMessage, LegQuestion, LegRisk, LegTerms, RunnerRisk, TicketId,
+        BookMessage, LegQuestion, LegRisk, LegTerms, RunnerRisk,
         booking::{BookedLeg, Booking, Stage},
         tickets::LiveTicket,
     },
-    types::{Minor, Reference, Refusal},
+    types::{Minor, Reference, Refusal, TicketId},
 };
 
 /// How long a ticket waits for its legs' cells at each stage.

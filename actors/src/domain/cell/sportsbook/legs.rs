@@ -4,13 +4,12 @@ use stakehold_raft::{CellId, machine::Stamp};
 
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    format,
     market::Market,
     sportsbook::{
-        BookMessage, EachWay, Exposure, LegQuestion, LegRisk, OddsSource, PricedLeg, Reservation, TicketId, Withheld,
+        BookMessage, EachWay, Exposure, LegQuestion, LegRisk, LegTerms, OddsSource, PricedLeg, Reservation, Withheld,
         listing::Listing,
     },
-    types::{MarketId, Reference, Refusal, RunnerId},
+    types::{MarketId, Reference, Refusal, RunnerId, TicketId},
 };
 
 /// A leg that its market would take.
@@ -38,7 +37,7 @@ impl Cell {
                     self.check_leg(now, good_until, id, runner, priced, is_multiple)?;
                 let is_handicap = listing.offer.as_ref().is_some_and(|offer| offer.each_way == Some(EachWay::HANDICAP));
                 let is_fed = listing.offer.as_ref().is_some_and(|offer| offer.source == OddsSource::Feed);
-                let (related, terms) = (self.related_keys(listing, market), market.leg_terms(is_handicap, is_fed));
+                let (related, terms) = (self.related_keys(listing, market), LegTerms::of(market, is_handicap, is_fed));
                 let listing = self.listing_mut(id);
                 listing.reserve_both(risk)?;
                 if priced.each_way.is_some_and(|terms| terms.place_market == id) {
@@ -128,11 +127,7 @@ impl Cell {
     }
 
     fn related_keys(&self, listing: &Listing, market: &Market) -> Vec<Reference> {
-        if self.format >= format::BOOK_SAFEGUARDS {
-            listing.related_with_event(market)
-        } else {
-            listing.related(market)
-        }
+        if self.rules.book_safeguards { listing.related_with_event(market) } else { listing.related(market) }
     }
 
     fn subscribe(&mut self, from: CellId, id: MarketId, each_way: Option<EachWay>) {

@@ -5,11 +5,9 @@ use stakehold_raft::machine::Stamp;
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
     command::Command,
-    format,
     matches::Scoreboard,
-    retries::content::content,
     sportsbook::{BookCommand, OddsSource, PriceSheet, PriceTest, Withheld, match_prices::Priced},
-    types::{MarketId, MarketStatus, RunnerId},
+    types::{MarketId, MarketStatus, RunnerId, content::content},
 };
 
 type Prices<'a> = &'a [(RunnerId, u32)];
@@ -46,7 +44,7 @@ impl Cell {
     fn offered_after<'a>(&'a self, command: &'a BookCommand) -> Option<Offered<'a>> {
         let mut new = self.new_prices(command);
         new.retain(|(id, _)| self.market(*id).is_some_and(|market| self.scored(market).is_some()));
-        let first = self.market(new.first()?.0).filter(|_| self.format >= format::CONSISTENT_PRICES)?;
+        let first = self.market(new.first()?.0).filter(|_| self.rules.consistent_prices)?;
         let known = self.matches.get(&first.definition().event)?;
         let others = known.markets.iter().filter(|scored| new.iter().all(|(id, _)| *id != scored.market));
         let others = others.filter_map(|scored| self.standing_prices(scored.market));

@@ -3,15 +3,12 @@
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
-    money::{
-        ledger::Account,
-        wallet::{Wallet, Wallets},
-    },
+    ledger::Account,
     records::Record,
     sportsbook::{Ticket, state::Sportsbook, tickets::LiveTicket},
     types::{Minor, Reference},
+    wallet::{Wallet, Wallets, statement::LineKind},
 };
 
 impl Cell {

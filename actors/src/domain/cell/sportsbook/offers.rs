@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    format,
     market::Market,
     sportsbook::{BookMessage, FeedOdds, OddsSource, Offer, listing::Listing, standard_terms},
     types::{EventId, MarketId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
@@ -18,7 +17,7 @@ impl Cell {
             require_runners(market, &derivation.ceilings)?;
         }
         let is_race = market.definition().winners == 1 && market.definition().complete;
-        let has_places = is_race && self.format >= format::BOOK_SAFEGUARDS;
+        let has_places = is_race && self.rules.book_safeguards;
         if let Some(terms) = offer.each_way.filter(|terms| !(terms.is_standard() && has_places)) {
             let fits = |place: &Market| {
                 let (win, place) = (market.definition(), place.definition());
@@ -32,10 +31,10 @@ impl Cell {
     pub(super) fn set_offer(&mut self, id: MarketId, offer: Option<Offer>) -> Result<(), Refusal> {
         let market = self.unsettled_market(id)?;
         offer.iter().try_for_each(|offer| self.check_offer(id, offer))?;
-        let epoch = (self.format >= format::BOOK_SAFEGUARDS).then_some(market.trading_epoch());
+        let epoch = (self.rules.book_safeguards).then_some(market.trading_epoch());
         let is_raised =
             offer.as_ref().is_some_and(|new| self.offer_in(id).is_none_or(|old| new.raises_a_limit_of(old)));
-        let ends_feed = is_raised && self.format >= format::BOUNDED_ACTS;
+        let ends_feed = is_raised && self.rules.bounded_acts;
         let listing = self.listing_mut(id);
         listing.supplement.ceilings_epoch = epoch.unwrap_or_default();
         // The approver of a limit does not see the prices that were given under a smaller one.
@@ -74,7 +73,7 @@ impl Cell {
     }
 
     pub(super) fn set_match_odds(&mut self, event: EventId, odds: Vec<(MarketId, FeedOdds)>) -> Result<(), Refusal> {
-        if self.format < format::CONSISTENT_PRICES {
+        if !self.rules.consistent_prices {
             return Err(Refusal::WrongState);
         }
         FeedOdds::validate_all(&odds).map_err(|_| Refusal::InvalidOdds)?;
@@ -101,7 +100,7 @@ impl Cell {
         let named = match result {
             MarketResult::Void | MarketResult::Score(_) => return Ok(()),
             MarketResult::Fractions(_) => 1,
-            MarketResult::FinishingOrder(_) if self.format < format::MARKET_SAFEGUARDS => {
+            MarketResult::FinishingOrder(_) if !self.rules.market_safeguards => {
                 return Err(Refusal::InvalidResult);
             }
             MarketResult::FinishingOrder(order) if order.last().is_some_and(Vec::is_empty) => return Ok(()),
@@ -149,7 +148,7 @@ impl Cell {
             }
             (listing.outcome, listing.supplement.order) = (outcome.clone(), race.order.clone());
         }
-        let message = if self.format >= format::BOOK_SAFEGUARDS {
+        let message = if self.rules.book_safeguards {
             BookMessage::OutcomeWith(id, outcome, race)
         } else {
             BookMessage::Outcome(id, outcome)

@@ -5,14 +5,13 @@ use stakehold_raft::machine::Stamp;
 use super::booking::ANSWER_MS_MAX;
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
-    format,
-    ordering::{batch::BatchRefusal, deadlines::Deadline},
-    retries::content::content,
+    deadlines::Deadline,
+    ordering::batch::BatchRefusal,
     sportsbook::{
-        Leg, LegRequest, PRICES, PricedLeg, PricedTicket, TICKETS_MAX, Ticket, TicketId, TicketRequest, TicketStatus,
+        Leg, LegRequest, PRICES, PricedLeg, PricedTicket, TICKETS_MAX, Ticket, TicketRequest, TicketStatus,
         booking::Booking, tickets::LiveTicket,
     },
-    types::{Minor, Refusal},
+    types::{Minor, Refusal, TicketId, content::content},
 };
 
 impl Cell {
@@ -36,7 +35,7 @@ impl Cell {
 
         self.sportsbook.house.last_ticket += 1;
         let id = self.newest_ticket();
-        let has_booking = self.format >= format::BOOK_SAFEGUARDS;
+        let has_booking = self.rules.book_safeguards;
         let is_held = is_held && !has_booking;
         let good_until = if has_booking { good_until.min(ctx.stamp.saturating_add(ANSWER_MS_MAX)) } else { good_until };
         let mut live = LiveTicket {

@@ -6,13 +6,12 @@ use std::collections::BTreeMap;
 use stakehold_raft::{CellId, machine::Stamp};
 
 use crate::domain::{
-    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
-    ordering::{batch::BatchRefusal, deadlines::Deadline},
-    sportsbook::{
-        BookMessage, Exposure, PricedLeg, Reservation, TicketId, TicketStatus, booking::Stage, tickets::LiveTicket,
-    },
-    types::{Reference, Refusal},
+    deadlines::Deadline,
+    ordering::batch::BatchRefusal,
+    sportsbook::{BookMessage, Exposure, PricedLeg, Reservation, TicketStatus, booking::Stage, tickets::LiveTicket},
+    types::{Reference, Refusal, TicketId},
+    wallet::statement::LineKind,
 };
 
 /// How long a refused ticket answers retries of its reference.

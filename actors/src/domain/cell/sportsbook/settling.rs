@@ -2,14 +2,16 @@
 //! pays the difference between what is due now and what was paid, so settlement and correction are one rule.
 
 use crate::domain::{
-    archive::statement::LineKind,
     cell::{Cell, apply_context::ApplyContext},
-    command::{CreditKind, CreditLine},
-    format,
-    money::ledger::Account,
-    ordering::deadlines::Deadline,
-    sportsbook::{Exposure, Leg, Outcome, Race, TicketId, TicketStatus, tickets::LiveTicket},
-    types::{MarketId, Minor},
+    deadlines::Deadline,
+    ledger::Account,
+    reads::outcome::{Outcome, Race},
+    sportsbook::{Exposure, Leg, TicketStatus, tickets::LiveTicket},
+    types::{MarketId, Minor, TicketId},
+    wallet::{
+        statement::LineKind,
+        transfers::{CreditKind, CreditLine},
+    },
 };
 
 impl Cell {
@@ -88,7 +90,7 @@ impl Cell {
         ctx.post(ticket.stake_account(), Account::Book, ticket.stake);
         self.pay_ticket(ctx, ticket, Account::Book, LineKind::Settle, due);
         self.sportsbook.house.totals.result += i128::from((ticket.stake - due).0);
-        let void = if self.format >= format::PLAYED_STAKES { ticket.void_stake().min(due) } else { Minor::ZERO };
+        let void = if self.rules.played_stakes { ticket.void_stake().min(due) } else { Minor::ZERO };
         let line = CreditLine {
             account: ticket.account,
             amount: due - void,

@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, sync::Arc};
 use crate::domain::{
     cell::{Cell, apply_context::ApplyContext},
     command::Oversight,
-    format,
     sportsbook::{Leg, Ticket},
     types::{MarketId, Minor},
 };
@@ -27,7 +26,7 @@ fn add(sum: &mut Minor, stake: Minor) {
 
 impl Cell {
     pub(super) fn report_stake(&mut self, ctx: &mut ApplyContext<'_>, ticket: &Ticket) {
-        if self.format >= format::BOUNDED_ACTS {
+        if self.rules.bounded_acts {
             self.report_stakes(ctx, stakes_of([ticket]));
         }
     }

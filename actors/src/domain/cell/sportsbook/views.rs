@@ -5,14 +5,13 @@ use stakehold_raft::machine::Stamp;
 use crate::domain::{
     cell::Cell,
     containers::paging::Paged,
-    format,
     market::Market,
     ordering::batch::BatchRefusal,
     sportsbook::{
-        HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketId, TicketSearch, Withheld, board::Board,
-        booking::Stage, listing::Listing,
+        HouseTerms, HouseTotals, OddsView, OfferView, Ticket, TicketSearch, Withheld, board::Board, booking::Stage,
+        listing::Listing,
     },
-    types::{AccountId, MarketId, MarketStatus, RunnerId},
+    types::{AccountId, MarketId, MarketStatus, RunnerId, TicketId},
 };
 
 impl Cell {
@@ -51,7 +50,7 @@ impl Cell {
     pub(super) fn board(&self, now: Stamp, listing: &Listing, market: &Market) -> Board {
         let terms = listing.offer.as_ref().and_then(|offer| offer.each_way);
         let place = terms.and_then(|terms| self.market(terms.place_market));
-        if self.format >= format::BOOK_SAFEGUARDS {
+        if self.rules.book_safeguards {
             let ids = self.head.events.get(&market.definition().event).into_iter().flatten();
             return listing.board(
                 now,

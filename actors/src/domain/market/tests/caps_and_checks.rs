@@ -1,7 +1,7 @@
 //! Validation order, caps and market definitions.
 
 use super::*;
-use crate::domain::format::NEWEST;
+use crate::domain::past::format::NEWEST;
 
 #[test]
 fn the_first_rule_that_is_broken_is_the_verdict() {

@@ -119,7 +119,7 @@ fn a_market_survives_its_snapshot() {
     assert!(!harness.market.settlement_step(1, &mut harness.out));
     let bytes = postcard::to_vec(&harness.market).unwrap();
     let mut copy: Market = postcard::from_bytes(&bytes).unwrap();
-    copy.supplement = harness.market.supplement.clone();
+    copy.supplement = harness.market.clone();
     assert_eq!(copy, harness.market);
 }
 

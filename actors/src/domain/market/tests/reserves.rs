@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::{format, trading::ladder::Tick};
+use crate::domain::{past::format, trading::ladder::Tick};
 
 fn with_policy(non_runners: NonRunners, definition: MarketDefinition) -> Harness {
     let mut harness = Harness::new(definition);
@@ -123,7 +123,7 @@ proptest! {
             // A market is uncovered when it is deserialised.
             let mut copy: Market = postcard::from_bytes(&postcard::to_vec(&harness.market).unwrap()).unwrap();
             prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
-            copy.supplement = harness.market.supplement.clone();
+            copy.supplement = harness.market.clone();
             copy.set_non_runners(NonRunners::Covered);
             prop_assert_eq!(&copy, &harness.market);
         }

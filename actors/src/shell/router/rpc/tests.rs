@@ -6,15 +6,11 @@ use super::*;
 use crate::{
     api::{ApiError, MarketDelta, Principal, Request},
     domain::{
-        command::{Admission, Instruction, Replacement},
-        money::{
-            ledger::{Checkpoint, Totals},
-            payments::PaymentId,
-        },
-        oversight::{
-            admin::AdminQuery,
-            login::{Holder, LoginQuery},
-        },
+        customers::login::{Holder, LoginQuery},
+        ledger::{Checkpoint, Totals},
+        ordering::instruction::{Admission, Instruction, Replacement},
+        oversight::AdminQuery,
+        payments::PaymentId,
         sportsbook::{PricePolicy, TicketRequest},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, Refusal},
     },

@@ -4,7 +4,7 @@ use stakehold_actors::{
     api::{Response, payments::PaymentRequest},
     domain::{
         containers::paging::Paged,
-        money::payments::{Flow, PaymentView, StaffStep},
+        payments::{Flow, PaymentView, StaffStep},
     },
 };
 

@@ -3,7 +3,7 @@
 use std::fmt::{Display, Write as _};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use stakehold_actors::{api::OrdersPage, domain::listing::filters::TimeRange};
+use stakehold_actors::{api::OrdersPage, domain::reads::market_data::TimeRange};
 
 use super::{Decode, Outgoing};
 

@@ -1,7 +1,11 @@
 //! Administrative acts and approvals as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::oversight::admin::{self, Act, ActKey, ActOutcome, Actor, Role};
+use stakehold_actors::domain::{
+    acts::{Act, ActKey, ActOutcome},
+    oversight::admin,
+    types::{Actor, Role},
+};
 use stakehold_raft::CellId;
 use utoipa::ToSchema;
 

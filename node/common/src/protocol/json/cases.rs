@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::cases::{self, CaseId, CaseStatus, Figure as ApiFigure, Finding, Rule, Subject},
+    customers::cases::{self, CaseId, CaseStatus, Figure as ApiFigure, Finding, Rule, Subject},
     types::{AccountId, MarketId},
 };
 use stakehold_raft::CellId;

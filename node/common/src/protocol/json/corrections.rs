@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::corrections::{self, Bets},
-    sportsbook::TicketId,
-    types::{AccountId, EventId, MarketId, OrderId, Reference, RunnerId},
+    corrections,
+    reads::corrections::Bets,
+    types::{AccountId, EventId, MarketId, OrderId, Reference, RunnerId, TicketId},
 };
 use utoipa::ToSchema;
 

@@ -2,9 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    money::{ledger, payments::Provider},
-    records::{Fill, FillKind, LoginKind, PaymentKind, Record},
-    types::{AccountId, MarketId, Minor, OrderId, RunnerId, Side},
+    customers::login::LoginKind,
+    ledger,
+    payments::PaymentKind,
+    reads::fills::{Fill, FillKind},
+    records::Record,
+    types::{AccountId, MarketId, Minor, OrderId, Provider, RunnerId, Side},
 };
 use utoipa::ToSchema;
 

@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use stakehold_actors::domain::oversight::login::{FactorKind, FactorLabel, LoginView};
+use stakehold_actors::domain::customers::{
+    factors::{FactorKind, FactorLabel},
+    login::LoginView,
+};
 use utoipa::ToSchema;
 
 use super::named;

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use stakehold_actors::domain::{
-    trading::lines::{Handicap, LineKind, Score},
-    types::{RunnerDefinition, RunnerId},
+    trading::lines::{Handicap, LineKind},
+    types::{RunnerDefinition, RunnerId, Score},
 };
 
 use super::{mirror, new_market::number_runners};

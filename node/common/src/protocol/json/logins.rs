@@ -1,10 +1,12 @@
 //! A login with its keys, sessions and profile as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::oversight::{
-    admin::Standing,
-    login::{Digest, Key, KeyKind, LoginView, Profile as ApiProfile, Scope},
+use stakehold_actors::domain::customers::{
+    credentials::{Digest, Profile as ApiProfile},
+    keys::{Key, KeyKind, Scope},
+    login::LoginView,
     person::SUSPENDED,
+    restrictions::Standing,
 };
 use utoipa::ToSchema;
 

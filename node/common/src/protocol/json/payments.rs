@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     containers::paging::Paged,
-    money::payments::{Currency, Flow, PaymentKey, PaymentNumber, PaymentStatus, PaymentView, Provider},
-    types::{Minor, Reference},
+    payments::{Flow, PaymentKey, PaymentNumber, PaymentStatus, PaymentView},
+    types::{Minor, Provider, Reference, decimals::Currency},
 };
 use utoipa::ToSchema;
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::person::{self, Gate, Identity},
+    customers::person::{self, Gate, Identity},
     types::Side,
 };
 use utoipa::ToSchema;

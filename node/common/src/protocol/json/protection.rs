@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::protection::{
+    customers::protection::{
         COOLING_OFF_MS, Exclusion as ApiExclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period,
         ProtectionEvent, ProtectionView,
     },

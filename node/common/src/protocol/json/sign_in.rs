@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use stakehold_actors::domain::oversight::{
-    admin::Role,
-    login::{FactorKind, Scope},
+use stakehold_actors::domain::{
+    customers::{factors::FactorKind, keys::Scope},
+    types::Role,
 };
 use utoipa::ToSchema;
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::RunnerBook,
-    domain::{oversight::protection::Period, types::Minor},
+    domain::{customers::protection::Period, types::Minor},
 };
 use utoipa::ToSchema;
 

@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    oversight::admin::{self, AdminCommand, PAYOUT_REST_S, Policy as ApiPolicy, Role, Safeguards, StaffView},
-    types::Minor,
+    command::AdminCommand,
+    oversight::admin,
+    staff::{PAYOUT_REST_S, Policy as ApiPolicy, Safeguards, StaffView},
+    types::{Minor, Role},
 };
 use utoipa::ToSchema;
 

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    sportsbook::{self, LegRequest, LegResult, PricePolicy, TicketId, TicketRequest, TicketStatus, line_count},
-    types::{AccountId, MarketId, Minor, Reference, RunnerId, WinFraction},
+    sportsbook::{self, LegRequest, LegResult, PricePolicy, TicketRequest, TicketStatus, line_count},
+    types::{AccountId, MarketId, Minor, Reference, RunnerId, TicketId, WinFraction},
 };
 use utoipa::ToSchema;
 

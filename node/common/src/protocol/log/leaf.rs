@@ -11,9 +11,9 @@ use std::fmt;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
 use stakehold_actors::domain::{
-    money::ledger::Account,
-    oversight::ledger_log::SaltSecret,
-    records::{Fill, Record},
+    ledger::{Account, log::SaltSecret},
+    reads::fills::Fill,
+    records::Record,
     types::{OrderView, Side},
 };
 use stakehold_raft::{journal::Position, machine::Stamp, plain};

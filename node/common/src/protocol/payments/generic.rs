@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    money::payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider},
-    types::Minor,
+    payments::{self, Facts, Flow, Observation, PaymentView},
+    types::{Minor, Provider, decimals::Currency},
 };
 
 /// The body of `POST /payments`.

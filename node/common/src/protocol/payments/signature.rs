@@ -10,7 +10,7 @@ use std::fmt;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use hyper::HeaderMap;
 use ring::hmac;
-use stakehold_actors::domain::money::payments::Provider;
+use stakehold_actors::domain::types::Provider;
 use subtle::ConstantTimeEq as _;
 
 pub const BODY_BYTES_MAX: usize = 256 << 10;

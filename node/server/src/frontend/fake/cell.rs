@@ -4,12 +4,11 @@ use stakehold_actors::{
     api::ApiError,
     domain::{
         cell::Cell,
-        command::{Command, Verdict},
-        format,
-        oversight::{
-            admin::{AdminOutcome, AdminRequest, Attributed, HOME},
-            login::{LoginOutcome, LoginRequest},
-        },
+        command::{Attributed, Command, Verdict},
+        customers::login::{LoginOutcome, LoginRequest},
+        oversight::{AdminOutcome, AdminRequest},
+        past::format,
+        types::HOME,
     },
 };
 use stakehold_raft::{Cells, Machine as _, Out};

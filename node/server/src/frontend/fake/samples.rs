@@ -4,6 +4,7 @@ use stakehold_actors::{
     api::{Details, Response, payments::PaymentRequest},
     domain::{
         containers::paging::Paged,
+        customers::protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
         listing::{
             browse::{Browsed, Found, Group, Place},
             catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
@@ -11,20 +12,22 @@ use stakehold_actors::{
             options::NonRunners,
         },
         matches::{MatchMarket, MatchView, RuleKind, Scoreboard},
-        money::payments::{Currency, Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView, Provider},
         ordering::{
             cash_out::{CashedOut, Hedge, Quote},
             order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
             starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
         },
-        oversight::protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
+        payments::{Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView},
         reads::{
             cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
             market_data::{
                 Candle, DepthView, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
             },
         },
-        types::{AccountId, EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
+        types::{
+            AccountId, EventId, MarketId, MarketStatus, Minor, Provider, Reference, Refusal, RunnerId, Side,
+            decimals::Currency,
+        },
     },
 };
 

@@ -6,9 +6,9 @@ use stakehold_actors::{
         containers::paging::Paged,
         sportsbook::{
             Derivation, EachWay, HouseTerms, HouseTotals, Leg, LegResult, OddsSource, OddsView, Offer, OfferView,
-            RunnerRisk, Ticket, TicketId, TicketStatus, Withheld,
+            RunnerRisk, Ticket, TicketStatus, Withheld,
         },
-        types::{AccountId, MarketId, MarketStatus, Minor, Reference, RunnerId, WinFraction},
+        types::{AccountId, MarketId, MarketStatus, Minor, Reference, RunnerId, TicketId, WinFraction},
     },
 };
 

@@ -10,9 +10,8 @@ use stakehold_actors::{
     },
     domain::{
         containers::paging::ROWS_MAX,
-        oversight::corrections::{Correction, CorrectionId, Fix},
-        sportsbook::TicketId,
-        types::{AccountId, MarketId, OrderView, RunnerId, Side},
+        corrections::{Correction, CorrectionId, Fix},
+        types::{AccountId, MarketId, OrderView, RunnerId, Side, TicketId},
     },
 };
 

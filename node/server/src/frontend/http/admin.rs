@@ -3,12 +3,11 @@
 use stakehold_actors::{
     api::ApiError,
     domain::{
+        acts::{ActQuery, Deed},
+        command::AdminCommand,
         containers::paging::PAGE_MAX,
-        oversight::{
-            admin::{ActQuery, AdminCommand, ApprovalId, Deed, Role, Roles, StaffId},
-            login::{Holder, Scope},
-        },
-        types::{AccountId, MarketId},
+        customers::{keys::Scope, login::Holder},
+        types::{AccountId, ApprovalId, MarketId, Role, Roles, StaffId},
     },
 };
 

@@ -17,7 +17,7 @@ use hyper::{
 };
 use stakehold_actors::{
     api::Principal,
-    domain::{oversight::login::Holder, types::AccountId},
+    domain::{customers::login::Holder, types::AccountId},
     shell::bet_delay,
 };
 use tokio_util::sync::CancellationToken;

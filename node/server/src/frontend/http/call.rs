@@ -6,10 +6,7 @@ use stakehold_actors::{
         self, ApiError,
         sportsbook::{BookRequest, BookResponse},
     },
-    domain::{
-        oversight::admin::ApprovalId,
-        types::{MarketId, MarketStatus, Reference, Refusal},
-    },
+    domain::types::{ApprovalId, MarketId, MarketStatus, Reference, Refusal},
 };
 
 use super::{reply::Reply, routes::Answer};

@@ -3,7 +3,7 @@
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::cases::{CaseId, CaseQuery, PAGE_MAX},
+        customers::cases::{CaseId, CaseQuery, PAGE_MAX},
         types::AccountId,
     },
 };

@@ -5,8 +5,8 @@ use serde_json::value::RawValue;
 use stakehold_actors::{
     api::Principal,
     domain::{
-        oversight::{admin::StaffId, login::Holder},
-        types::{AccountId, EventId, MarketId, OrderId, Reference},
+        customers::login::Holder,
+        types::{AccountId, EventId, MarketId, OrderId, Reference, StaffId},
     },
 };
 

@@ -6,11 +6,11 @@ use futures::{StreamExt as _, stream};
 use hyper::StatusCode;
 use stakehold_actors::{
     api::sportsbook::{BookRequest, BookResponse},
-    domain::sportsbook::TicketId,
+    domain::types::TicketId,
 };
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::{oversight::admin::AdminCommand, types::Refusal},
+    domain::{command::AdminCommand, types::Refusal},
 };
 use stakehold_raft::CellId;
 

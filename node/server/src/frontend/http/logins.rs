@@ -1,6 +1,6 @@
 //! Handlers for a login's password, second factors, sessions, keys and profile.
 
-use stakehold_actors::domain::oversight::login::{Grant, Scope};
+use stakehold_actors::domain::customers::keys::{Grant, Scope};
 
 use super::{input::Input, reply::Reply, routes::LoginRoute, sign_in::second_factor};
 use crate::{

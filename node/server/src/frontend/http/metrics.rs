@@ -11,7 +11,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::TokioIo;
-use stakehold_actors::domain::oversight::admin::{Role, Roles};
+use stakehold_actors::domain::types::{Role, Roles};
 use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
 
 use super::{

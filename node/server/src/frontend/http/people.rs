@@ -3,9 +3,7 @@
 use stakehold_actors::{
     api::{ApiError, Request, Response, payments::PaymentRequest},
     domain::{
-        containers::paging::ROWS_MAX,
-        money::payments::PaymentQuery,
-        oversight::{admin::AdminCommand, login::Holder},
+        command::AdminCommand, containers::paging::ROWS_MAX, customers::login::Holder, payments::PaymentQuery,
         types::AccountId,
     },
 };

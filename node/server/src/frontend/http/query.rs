@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use percent_encoding::percent_decode_str;
-use stakehold_actors::domain::listing::filters::TimeRange;
+use stakehold_actors::domain::reads::market_data::TimeRange;
 
 use crate::protocol::{json::time, problem::Problem};
 

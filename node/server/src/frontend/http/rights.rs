@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{ApiError, Principal},
-    domain::oversight::admin::{Role, Roles},
+    domain::types::{Role, Roles},
 };
 
 use super::routes::{Access, Act, LogRoute, MemberRoute, PaymentRoute, Route, Special};

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use serde_json::Value;
-use stakehold_actors::{api::Principal, domain::oversight::login::Holder};
+use stakehold_actors::{api::Principal, domain::customers::login::Holder};
 
 use super::{
     input::Input,

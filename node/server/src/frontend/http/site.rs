@@ -3,8 +3,8 @@
 use hyper::StatusCode;
 use jiff::{Timestamp, civil::Date, tz::Offset};
 use stakehold_actors::domain::{
+    customers::{credentials::UserName, person::Details, protection::Period},
     listing::browse::Browse,
-    oversight::{login::UserName, person::Details, protection::Period},
     types::{EventId, Minor},
 };
 use unicode_normalization::UnicodeNormalization;

@@ -7,14 +7,15 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::{ApiError, Principal, Request},
     domain::{
-        oversight::{
-            admin::{
-                Act, ActQuery, Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, ApprovalId,
-                Decision, Deed, HOME, Policy, Role, Roles, Safeguards, Staff, StaffId, StaffView,
-            },
-            login::{Asker, Digest, Holder, UserName},
+        acts::{Act, ActQuery, Deed},
+        command::{AdminCommand, Approval, Decision},
+        customers::{
+            credentials::{Digest, UserName},
+            login::{Asker, Holder},
         },
-        types::{AccountId, Minor, Reference, Refusal},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        staff::{Policy, Safeguards, Staff, StaffView},
+        types::{AccountId, Actor, ApprovalId, HOME, Minor, Reference, Refusal, Role, Roles, StaffId},
     },
     shell::{ACCOUNT_READERS, permitted},
 };

@@ -10,8 +10,8 @@ use hyper::header::HeaderValue;
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal, payments::PaymentRequest},
     domain::{
-        money::payments::Flow,
-        oversight::protection::ProtectionChange::{Exclude, TimeOut},
+        customers::protection::ProtectionChange::{Exclude, TimeOut},
+        payments::Flow,
     },
     shell::permitted,
 };

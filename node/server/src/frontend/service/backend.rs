@@ -11,11 +11,9 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
+        customers::login::{LoginOutcome, LoginRequest},
         listing::catalogue::MarketState,
-        oversight::{
-            admin::{AdminOutcome, AdminRequest},
-            login::{LoginOutcome, LoginRequest},
-        },
+        oversight::{AdminOutcome, AdminRequest},
         sportsbook::HouseTotals,
         types::MarketId,
     },

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{ApiError, Principal, Request},
-    domain::oversight::login::Scope,
+    domain::customers::keys::Scope,
     shell::scope_for,
 };
 

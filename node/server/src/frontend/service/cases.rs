@@ -1,15 +1,14 @@
-//! Cases for front ends. Each method checks the caller's role. [`stakehold_actors::domain::oversight::cases`] has the rules.
+//! Cases for front ends. Each method checks the caller's role. [`stakehold_actors::domain::customers::cases`] has the rules.
 
 use std::cmp::Reverse;
 
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::{
-            admin::{AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
-            cases::{Case, CaseId, CaseQuery, Finding, Review},
-        },
-        types::Refusal,
+        command::AdminCommand,
+        customers::cases::{Case, CaseId, CaseQuery, Finding, Review},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        types::{Refusal, Role, Roles},
     },
 };
 

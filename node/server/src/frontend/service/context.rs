@@ -5,13 +5,11 @@ use std::net::IpAddr;
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, Kind, Principal, Request, Response, payments::PaymentRequest},
     domain::{
+        acts::{Deed, validate_reason},
         containers::paging::ROWS_MAX,
+        customers::{keys::Scope, login::Holder},
         listing::catalogue::MarketRow,
-        oversight::{
-            admin::{Deed, Roles, validate_reason},
-            login::{Holder, Scope},
-        },
-        types::{AccountId, MarketId},
+        types::{AccountId, MarketId, Roles},
     },
     shell::{is_harmless, permitted},
 };

@@ -1,18 +1,15 @@
-//! Corrections for front ends. [`stakehold_actors::domain::oversight::corrections`] has the rules.
+//! Corrections for front ends. [`stakehold_actors::domain::corrections`] has the rules.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
-        oversight::{
-            admin::{AdminOutcome, AdminQuery, AdminRequest, Role, Roles},
-            corrections::{
-                Aftermath, Corrected, Correction, CorrectionId, Fix, Impact, LISTED_MAX, PREVIEWED_MAX, Preview,
-                SpanLegs, VoidedTicket,
-            },
-        },
-        types::{AccountId, Minor, Refusal},
+        corrections::{Aftermath, Corrected, Correction, CorrectionId, Fix, LISTED_MAX, PREVIEWED_MAX},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        reads::corrections::{Impact, Preview},
+        sportsbook::{SpanLegs, VoidedTicket},
+        types::{AccountId, Minor, Refusal, Role, Roles},
     },
 };
 use stakehold_raft::{CellId, ids::kind};

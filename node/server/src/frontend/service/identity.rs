@@ -8,12 +8,14 @@ use serde::Deserialize;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::{
-            admin::{Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest},
-            login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, UserName},
+        command::AdminCommand,
+        customers::{
+            credentials::UserName,
+            login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest},
             person::{Details, Identity, Person, PersonAction},
         },
-        types::{AccountId, Refusal},
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        types::{AccountId, Actor, Refusal},
     },
     shell::ACCOUNT_READERS,
 };

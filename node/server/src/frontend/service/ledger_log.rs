@@ -10,10 +10,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::ApiError,
-    domain::{
-        sportsbook::TicketId,
-        types::{AccountId, OrderId},
-    },
+    domain::types::{AccountId, OrderId, TicketId},
 };
 use stakehold_raft::{CellId, machine::Stamp};
 

@@ -1,4 +1,4 @@
-//! Logins and sessions for front ends. [`stakehold_actors::domain::oversight::login`] has the protocol and the stored state.
+//! Logins and sessions for front ends. [`stakehold_actors::domain::customers::login`] has the protocol and the stored state.
 //!
 //! - [`attempts`]: the steps of logging in.
 //! - [`sessions`]: checks sessions and keys against a leased copy of that state.
@@ -26,12 +26,12 @@ mod tests;
 pub mod tokens;
 mod turns;
 
-pub(crate) use stakehold_actors::domain::oversight::login::LoginView;
+pub(crate) use stakehold_actors::domain::customers::login::LoginView;
 use stakehold_actors::{
     api::ApiError,
-    domain::oversight::login::{
-        Asker, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginRequest, NameKey, PasswordHash,
-        UserName,
+    domain::customers::{
+        credentials::{NameKey, PasswordHash, UserName},
+        login::{Asker, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginRequest},
     },
 };
 

@@ -8,13 +8,14 @@ use std::{
 };
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
-pub(super) use stakehold_actors::domain::oversight::notices::Notice;
+pub(super) use stakehold_actors::domain::customers::notices::Notice;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::{
+        customers::{
+            credentials::UserName,
             links,
-            login::{Asker, Holder, LoginAction, UserName},
+            login::{Asker, Holder, LoginAction},
             person::PersonAction,
         },
         types::AccountId,

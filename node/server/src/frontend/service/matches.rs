@@ -9,7 +9,7 @@ use stakehold_actors::{
     api::ApiError,
     domain::{
         matches::RuleKind,
-        oversight::admin::{AdminOutcome, AdminQuery},
+        oversight::{AdminOutcome, AdminQuery},
         types::{MarketId, Refusal},
     },
 };

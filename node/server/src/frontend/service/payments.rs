@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use hyper::HeaderMap;
-use stakehold_actors::domain::money::payments::{PaymentStatus, Provider};
+use stakehold_actors::domain::{payments::PaymentStatus, types::Provider};
 
 use super::Api;
 use crate::protocol::json::payments::PaymentReconciliation;

@@ -1,11 +1,9 @@
 //! Results that rest, for front ends.
 
 use stakehold_actors::domain::{
-    oversight::{
-        admin::{Actor, AdminOutcome, AdminQuery, Role, Roles},
-        results::PendingResult,
-    },
-    types::MarketId,
+    lifecycle::PendingResult,
+    oversight::{AdminOutcome, AdminQuery},
+    types::{Actor, MarketId, Role, Roles},
 };
 use stakehold_raft::CellId;
 

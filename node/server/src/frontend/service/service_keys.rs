@@ -6,14 +6,14 @@ use futures::future::join_all;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::{
-            admin::{
-                AdminCommand, AdminOutcome, AdminQuery, AdminRequest, ApprovalId, HOME, Role, Roles, SERVICE_KEYS_MAX,
-                ServiceKey, StaffId,
-            },
-            login::{Grant, Holder, Key},
+        command::AdminCommand,
+        customers::{
+            keys::{Grant, Key},
+            login::Holder,
         },
-        types::Minor,
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        staff::ServiceKey,
+        types::{ApprovalId, HOME, Minor, Role, Roles, SERVICE_KEYS_MAX, StaffId},
     },
 };
 

@@ -11,8 +11,8 @@ use futures::future::try_join_all;
 use stakehold_actors::{
     api::ApiError,
     domain::{
-        oversight::admin::{AdminOutcome, AdminQuery, HOME},
-        types::{AccountId, Minor},
+        oversight::{AdminOutcome, AdminQuery},
+        types::{AccountId, HOME, Minor},
     },
 };
 use stakehold_raft::{CellId, ids::kind};

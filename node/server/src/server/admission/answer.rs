@@ -6,10 +6,7 @@ use quinn::Connection;
 use rustls_pki_types::CertificateDer;
 use stakehold_actors::{
     api::Principal,
-    domain::{
-        cell::Cell,
-        oversight::admin::{Actor, Deed},
-    },
+    domain::{acts::Deed, cell::Cell, types::Actor},
     shell::Exchange,
 };
 use stakehold_raft::{

@@ -6,10 +6,8 @@ use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
         containers::paging::ROWS_MAX,
-        listing::{
-            catalogue::MarketRow,
-            filters::{MarketFilter, TimeRange},
-        },
+        listing::{catalogue::MarketRow, filters::MarketFilter},
+        reads::market_data::TimeRange,
         types::MarketStatus,
     },
 };

@@ -7,7 +7,10 @@ use std::{
 
 use stakehold_actors::{
     api::ledger_log::LogReplica,
-    domain::{records::Record, sportsbook::TicketId, types::OrderId},
+    domain::{
+        records::Record,
+        types::{OrderId, TicketId},
+    },
 };
 use stakehold_raft::{CellId, journal::Position, machine::Stamp, plain};
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use stakehold_actors::{
     api::{journal::JournalError, ledger_log::LogReplica},
-    domain::oversight::ledger_log::SaltSecret,
+    domain::ledger::log::SaltSecret,
     shell::Exchange,
 };
 use stakehold_raft::{

@@ -11,7 +11,7 @@ use std::{
 
 use stakehold_actors::{
     api::{ApiError, journal::JournalError},
-    domain::oversight::ledger_log::SaltSecret,
+    domain::ledger::log::SaltSecret,
 };
 use stakehold_raft::{
     CellId,

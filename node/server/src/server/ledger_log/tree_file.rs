@@ -16,7 +16,7 @@ use std::{
     path::PathBuf,
 };
 
-use stakehold_actors::domain::oversight::ledger_log::SaltSecret;
+use stakehold_actors::domain::ledger::log::SaltSecret;
 use stakehold_raft::machine::Stamp;
 
 use crate::{protocol::log::tree::Hash, sys::files};

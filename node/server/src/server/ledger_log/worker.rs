@@ -12,7 +12,7 @@ use std::{
 };
 
 use futures::{StreamExt as _, stream};
-use stakehold_actors::{api::ledger_log::LogReplica, domain::oversight::ledger_log::SaltSecret};
+use stakehold_actors::{api::ledger_log::LogReplica, domain::ledger::log::SaltSecret};
 use stakehold_raft::{CellId, Cells, plain, seam::Clock};
 use tokio::{
     sync::{Notify, mpsc},

@@ -15,7 +15,7 @@ use reqwest::{
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use stakehold_actors::{
-    domain::money::payments::{Provider, is_plain_id},
+    domain::{payments::is_plain_id, types::Provider},
     shell::payments::Error,
 };
 

@@ -4,7 +4,7 @@ use reqwest::{Method, header::CONTENT_TYPE};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 use stakehold_actors::{
-    domain::money::payments::{PaymentView, Provider},
+    domain::{payments::PaymentView, types::Provider},
     shell::payments::{Answer, Client, Error, Listed, Seen},
 };
 

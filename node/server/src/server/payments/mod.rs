@@ -18,9 +18,9 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use hyper::HeaderMap;
 use stakehold_actors::{
-    domain::money::{
-        decimals::Decimals,
-        payments::{PaymentStatus, Provider, is_plain_id},
+    domain::{
+        payments::{PaymentStatus, is_plain_id},
+        types::{Provider, decimals::Decimals},
     },
     shell::{
         Exchange,

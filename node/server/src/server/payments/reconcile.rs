@@ -6,7 +6,7 @@ use std::{
 };
 
 use stakehold_actors::{
-    domain::oversight::{admin::HOME, cases::DAY_MS},
+    domain::{customers::cases::DAY_MS, types::HOME},
     shell::payments::Report,
 };
 use tokio::time::{Instant, sleep, timeout};

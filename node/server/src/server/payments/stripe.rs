@@ -10,11 +10,11 @@ use serde::{
 use serde_json::Value;
 use stakehold_actors::{
     domain::{
-        money::{
-            decimals::Decimals,
-            payments::{self, Currency, Facts, Flow, Observation, PaymentView, Provider, is_plain_id},
+        payments::{self, Facts, Flow, Observation, PaymentView, is_plain_id},
+        types::{
+            Minor, Provider,
+            decimals::{Currency, Decimals},
         },
-        types::Minor,
     },
     shell::payments::{Answer, Client, Error, Listed, Seen},
 };

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use clap::{Args, Subcommand};
 use hyper::Method;
-use stakehold_actors::domain::{oversight::cases::CaseStatus, types::AccountId};
+use stakehold_actors::domain::{customers::cases::CaseStatus, types::AccountId};
 
 use super::{
     Output, Session,

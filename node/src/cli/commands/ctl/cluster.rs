@@ -259,7 +259,7 @@ fn worst_case_text(WorstCase { ticket_risk, debt, unrecoverable_winnings, total 
 
 /// Formats minor units as `12.34`.
 pub fn units(minor: i128) -> String {
-    stakehold_actors::domain::money::decimals::Decimals::shown().format(minor)
+    stakehold_actors::domain::types::decimals::Decimals::shown().format(minor)
 }
 
 #[cfg(test)]

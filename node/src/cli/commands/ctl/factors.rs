@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use hyper::Method;
 use qrcode::{QrCode, render::unicode::Dense1x2};
-use stakehold_actors::domain::oversight::login::FactorKind;
+use stakehold_actors::domain::customers::factors::FactorKind;
 
 use super::{Output, Session, secrets, sessions::Whose, show};
 use crate::{

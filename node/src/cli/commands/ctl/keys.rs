@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use hyper::Method;
-use stakehold_actors::domain::{oversight::login::Scope, types::AccountId};
+use stakehold_actors::domain::{customers::keys::Scope, types::AccountId};
 
 use super::{Output, Session, parse, show};
 use crate::{

@@ -7,10 +7,10 @@ use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
         listing::options::{MarketOptions, NonRunners},
-        trading::lines::{Handicap, LINES_MAX, LineKind, LineResult, Score},
+        trading::lines::{Handicap, LINES_MAX, LineKind, LineResult},
         types::{
             EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
-            RunnerId, WinFraction,
+            RunnerId, Score, WinFraction,
         },
     },
 };

@@ -7,8 +7,7 @@ use stakehold_actors::{
     api::{Request, Response},
     domain::{
         matches::{MatchAction, MatchCall, MatchMarket, Scoreboard},
-        trading::lines::Score,
-        types::{EventId, MarketId, Reference, Refusal},
+        types::{EventId, MarketId, Reference, Refusal, Score},
     },
 };
 

@@ -81,9 +81,8 @@ use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Subcommand};
 use stakehold_actors::{
     api::{Details, Principal, Request, Response},
     domain::{
-        money::decimals::Decimals,
-        oversight::{admin::Roles, login::Holder},
-        types::{AccountId, Reference},
+        customers::login::Holder,
+        types::{AccountId, Reference, Roles, decimals::Decimals},
     },
 };
 use stakehold_raft::seam::Entropy;

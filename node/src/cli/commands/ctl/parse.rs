@@ -4,13 +4,12 @@ use std::{cell::Cell, time::Duration};
 
 use jiff::{Span, SpanRelativeTo};
 use stakehold_actors::domain::{
+    customers::keys::Scope,
     listing::events::Category,
-    money::decimals::Decimals,
-    oversight::{
-        admin::{Role, Roles},
-        login::Scope,
+    types::{
+        AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, Role, Roles, RunnerId, WinFraction,
+        decimals::Decimals,
     },
-    types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
 };
 
 use super::show;

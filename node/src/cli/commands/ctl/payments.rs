@@ -7,7 +7,7 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Principal, Request, Response, payments::PaymentRequest},
     domain::{
-        money::payments::{Flow, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep},
+        payments::{Flow, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep},
         types::{AccountId, Minor, Reference},
     },
 };

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use hyper::Method;
 use serde_json::json;
 use stakehold_actors::domain::{
-    oversight::person::{Gate, Identity},
+    customers::person::{Gate, Identity},
     types::{AccountId, Minor},
 };
 

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        oversight::protection::{LimitKey, LimitKind, PendingIncrease, Period, ProtectionChange, ProtectionView},
+        customers::protection::{LimitKey, LimitKind, PendingIncrease, Period, ProtectionChange, ProtectionView},
         types::{AccountId, Minor},
     },
 };

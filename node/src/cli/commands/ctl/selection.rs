@@ -1,7 +1,7 @@
 //! Filters and paging flags that several lists share.
 
 use clap::Args;
-use stakehold_actors::domain::listing::filters::TimeRange;
+use stakehold_actors::domain::reads::market_data::TimeRange;
 
 use super::parse;
 

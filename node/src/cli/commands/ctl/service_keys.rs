@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::{oversight::admin::Role, types::Minor};
+use stakehold_actors::domain::types::{Minor, Role};
 
 use super::{Output, Session, acts::Names, parse, show};
 use crate::{

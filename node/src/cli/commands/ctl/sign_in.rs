@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use hyper::Method;
-use stakehold_actors::domain::oversight::admin::Roles;
+use stakehold_actors::domain::types::Roles;
 
 use super::{Output, Session, secrets, show};
 use crate::{

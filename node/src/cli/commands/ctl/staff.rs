@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::oversight::admin::Role;
+use stakehold_actors::domain::types::Role;
 
 use super::{Output, Session, parse, show};
 use crate::{

@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use hyper::Method;
-use stakehold_actors::domain::{oversight::admin::Standing, types::Reference};
+use stakehold_actors::domain::{customers::restrictions::Standing, types::Reference};
 
 use super::{Output, Session, logins::Holder, parse, show, staff};
 use crate::{

@@ -4,8 +4,8 @@ use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::sportsbook::BookRequest,
     domain::{
-        sportsbook::{LegRequest, LegResult, PricePolicy, Ticket, TicketId, TicketRequest, line_count},
-        types::{AccountId, Minor, Reference, RunnerId},
+        sportsbook::{LegRequest, LegResult, PricePolicy, Ticket, TicketRequest, line_count},
+        types::{AccountId, Minor, Reference, RunnerId, TicketId},
     },
 };
 

@@ -9,7 +9,7 @@ use std::{
 use clap::Args;
 use serde::Deserialize as _;
 use serde_json::{json, value::RawValue};
-use stakehold_actors::domain::money::decimals::Decimals;
+use stakehold_actors::domain::types::decimals::Decimals;
 
 use super::SettingsArg;
 use crate::{

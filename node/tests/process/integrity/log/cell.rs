@@ -2,13 +2,10 @@
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Command, Verdict},
-    format,
-    oversight::{
-        admin::{Actor, AdminCommand, Attributed},
-        ledger_log::{LedgerLog, SaltSecret},
-    },
-    types::{AccountId, Refusal},
+    command::{AdminCommand, Attributed, Command, Verdict},
+    ledger::log::{LedgerLog, SaltSecret},
+    past::format,
+    types::{AccountId, Actor, Refusal},
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};
 

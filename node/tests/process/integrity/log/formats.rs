@@ -7,14 +7,12 @@ use stakehold::protocol::log::{
     tree::{Hash, LeafTiles, TilePath, Tree},
 };
 use stakehold_actors::domain::{
-    money::ledger::{self, Account, Posting},
+    acts::{Act, ActKey, ActOutcome, Deed},
+    ledger::{self, Account, Posting, log::SaltSecret},
     ordering::order_details::OrderRefs,
-    oversight::{
-        admin::{Act, ActKey, ActOutcome, Actor, Deed},
-        ledger_log::SaltSecret,
-    },
-    records::{Fill, FillKind, Record},
-    types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, RunnerId, Side},
+    reads::fills::{Fill, FillKind},
+    records::Record,
+    types::{AccountId, Actor, MarketId, Minor, OrderId, OrderView, Persistence, Reference, RunnerId, Side},
 };
 use stakehold_raft::{CellId, journal::Position};
 use tlog_tiles::{HashReader, record_hash};

@@ -1,7 +1,7 @@
 //! The rules about payments, logins, debt and traffic.
 
 use serde_json::json;
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 use stakehold_tools::tools::watch::{Detectors, Rates, Settings, Subject};
 
 use super::journal::{DAY, HOUR, Journal, MINUTE, SECOND, WALLETS, assert_is_a_valid_case};

@@ -1,6 +1,6 @@
 //! The rules about bets. Each table has a row that fires, and one row for each condition that just fails.
 
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 use stakehold_tools::tools::watch::Subject;
 
 use super::journal::{DAY, HOUR, Journal, MAKER, MINUTE, SECOND};

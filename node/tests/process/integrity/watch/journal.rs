@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use stakehold::protocol::json::cases::OpenCase;
-use stakehold_actors::domain::oversight::cases::{Finding, Rule};
+use stakehold_actors::domain::customers::cases::{Finding, Rule};
 use stakehold_tools::tools::watch::{Alert, Settings, Subject, scan};
 
 pub const SECOND: u64 = 1_000;

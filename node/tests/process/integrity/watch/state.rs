@@ -1,6 +1,6 @@
 //! The detectors' state: saving it, the order of cells, its bounds and the settings.
 
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 use stakehold_tools::tools::watch::{Detectors, Event, Settings, scan};
 
 use super::journal::{DAY, Journal, MINUTE};

@@ -9,7 +9,7 @@ pub mod store;
 
 use std::{sync::Arc, time::Duration};
 
-use stakehold_actors::domain::{cell::Cell, format};
+use stakehold_actors::domain::{cell::Cell, past::format};
 use stakehold_raft::{
     CellId,
     backup::{BackupError, Catalog, Progress, Shipper, ShipperConfig, Store},

@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{MarketView, RunnerView},
-    domain::{trading::lines::Score, types::RunnerId},
+    domain::types::{RunnerId, Score},
 };
 
 use crate::tools::bots::noise::Seed;

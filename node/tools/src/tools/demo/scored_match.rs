@@ -8,8 +8,8 @@ use stakehold_actors::{
     domain::{
         listing::events::Event,
         matches::{Fixture, MatchAction, MatchCall, MatchMarket, MatchView, Rule, RuleKind, RuledMarket, Scoreboard},
-        trading::lines::{Handicap, Score},
-        types::{EventId, MarketStatus, Minor, RunnerId},
+        trading::lines::Handicap,
+        types::{EventId, MarketStatus, Minor, RunnerId, Score},
     },
 };
 

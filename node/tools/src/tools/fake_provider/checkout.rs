@@ -1,11 +1,11 @@
 //! The page at which a visitor pays a deposit with play money, and can take it back.
 
 use stakehold_actors::domain::{
-    money::{
-        decimals::Decimals,
-        payments::{Currency, Flow},
+    payments::Flow,
+    types::{
+        Minor,
+        decimals::{Currency, Decimals},
     },
-    types::Minor,
 };
 
 use super::Books;

@@ -21,7 +21,10 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use stakehold_actors::domain::money::payments::{Flow, Provider, is_plain_id};
+use stakehold_actors::domain::{
+    payments::{Flow, is_plain_id},
+    types::Provider,
+};
 use stakehold_raft::seam::{Clock as _, Entropy as _};
 use tokio::{
     net::TcpListener,

@@ -13,7 +13,7 @@ use futures::{StreamExt as _, stream};
 use hyper::{Method, StatusCode};
 use stakehold_actors::{
     api::{LedgerView, Request, Response},
-    domain::{money::decimals::Decimals, records::Record},
+    domain::{records::Record, types::decimals::Decimals},
 };
 use stakehold_raft::CellId;
 use tokio::time::{Instant, sleep};

@@ -16,7 +16,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::{api::AuditView, domain::money::decimals::Decimals};
+use stakehold_actors::{api::AuditView, domain::types::decimals::Decimals};
 use stakehold_raft::{CellId, Cells, journal::Position};
 
 use crate::{

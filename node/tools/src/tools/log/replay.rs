@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    money::ledger::{Account, Journal},
+    ledger::{Account, Journal},
     records::Record,
 };
 

@@ -8,7 +8,7 @@ use std::{
     path::Path,
 };
 
-use stakehold_actors::domain::money::ledger::{Account, Totals};
+use stakehold_actors::domain::ledger::{Account, Totals};
 use stakehold_raft::CellId;
 use tlog_tiles::record_hash;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, io};
 
 use serde::Deserialize;
-use stakehold_actors::domain::{oversight::cases::DAY_MS, records::PaymentKind};
+use stakehold_actors::domain::{customers::cases::DAY_MS, payments::PaymentKind};
 
 use super::{Entry, Field, ReportError, Sheet, Table};
 use crate::protocol::json::{

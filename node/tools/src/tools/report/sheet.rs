@@ -14,7 +14,7 @@ use std::{
 };
 
 use serde::Serialize;
-use stakehold_actors::domain::money::decimals::Decimals;
+use stakehold_actors::domain::types::decimals::Decimals;
 
 use super::Period;
 use crate::protocol::json;

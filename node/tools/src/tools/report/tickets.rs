@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    money::decimals::Decimals,
-    sportsbook::{TicketId, TicketStatus},
-    types::Minor,
+    sportsbook::TicketStatus,
+    types::{Minor, TicketId, decimals::Decimals},
 };
 
 use super::{Entry, Field, ReportError, Sheet, Table};

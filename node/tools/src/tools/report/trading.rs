@@ -6,7 +6,7 @@ use std::{
 };
 
 use stakehold_actors::domain::{
-    records::FillKind,
+    reads::fills::FillKind,
     trading::position,
     types::{MarketId, OrderId, RunnerId},
 };

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use stakehold_actors::domain::{oversight::cases::Rule, types::Minor};
+use stakehold_actors::domain::{customers::cases::Rule, types::Minor};
 
 /// The limit of a case.
 const LEAVES_MAX: usize = 32;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    records::FillKind,
+    reads::fills::FillKind,
     trading::ladder::Tick,
     types::{MarketStatus, Side},
 };

@@ -5,7 +5,7 @@ mod first_layout;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 
 pub(super) use self::first_layout::FirstLayout;
 use super::{

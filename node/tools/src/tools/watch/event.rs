@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::{
-    records::FillKind,
+    reads::fills::FillKind,
     types::{MarketStatus, Side},
 };
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
-use stakehold_actors::domain::{oversight::cases::Rule, types::Minor};
+use stakehold_actors::domain::{customers::cases::Rule, types::Minor};
 
 use crate::tools::recording::printable;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::{
     api::{ApiError, CancelOrder, Request, Response, WhichOrder},
-    domain::{command::OrderKey, types::Refusal},
+    domain::{ordering::instruction::OrderKey, types::Refusal},
 };
 
 use crate::{

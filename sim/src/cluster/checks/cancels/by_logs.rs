@@ -5,7 +5,8 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        command::{Command, OrderKey, Verdict},
+        command::{Command, Verdict},
+        ordering::instruction::OrderKey,
         types::Refusal,
     },
 };

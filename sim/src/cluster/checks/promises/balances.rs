@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::domain::{
     cell::Cell,
     command::{Command, Effect},
-    money::{ledger::Account, payments::PaymentStatus},
-    oversight::corrections::Fix,
+    corrections::Fix,
+    ledger::Account,
+    payments::PaymentStatus,
     sportsbook::{LegResult, Ticket, TicketStatus},
     types::{AccountId, MarketId, Side},
 };

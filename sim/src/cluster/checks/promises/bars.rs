@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::domain::{
-    command::{Command, Message},
-    money::payments::{Flow, PaymentStatus},
-    oversight::{
-        admin::AdminCommand,
+    command::{AdminCommand, Command, Message},
+    customers::{
         login::{Holder, LoginAction},
         person::{Gate, Gates, Identity, PersonAction},
         protection::{LimitKind, ProtectionChange},
     },
-    records::FillKind,
+    payments::{Flow, PaymentStatus},
+    reads::fills::FillKind,
     types::{AccountId, Persistence},
 };
 use stakehold_raft::{CellId, ids::kind};

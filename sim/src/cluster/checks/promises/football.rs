@@ -4,8 +4,7 @@ use std::cmp::Ordering::{Equal, Greater, Less};
 
 use stakehold_actors::domain::{
     matches::{Rule, RuleKind, Scoreboard},
-    trading::lines::Score,
-    types::RunnerId,
+    types::{RunnerId, Score},
 };
 
 /// The parts of a back's stake that win and that lose. The rest is void.

@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Command, Verdict},
-    oversight::{
-        admin::{Actor, AdminOutcome, AdminQuery, Approval, ApprovalId},
-        protection::ProtectionChange,
-    },
-    types::{MarketId, Side},
+    command::{Approval, Command, Verdict},
+    customers::protection::ProtectionChange,
+    oversight::{AdminOutcome, AdminQuery},
+    types::{Actor, ApprovalId, MarketId, Side},
 };
 use stakehold_raft::replica::{Item, Outcome};
 

@@ -6,8 +6,7 @@ use stakehold_actors::domain::{
     command::Command,
     market::Market,
     matches::{MatchAction, Rule, Scoreboard},
-    trading::lines::Score,
-    types::{EventId, MarketId, MarketResult, RunnerId},
+    types::{EventId, MarketId, MarketResult, RunnerId, Score},
 };
 
 use super::football::{self, Fate};

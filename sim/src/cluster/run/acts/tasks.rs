@@ -5,16 +5,18 @@ use std::sync::Arc;
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request},
     domain::{
-        oversight::{
-            admin::{
-                Actor, AdminCommand, AdminOutcome, AdminQuery, AdminRequest, Approval, Decision, Policy, Role, Roles,
-            },
-            corrections::{Bets, Correction, Fix},
-            login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginRequest},
+        command::{AdminCommand, Approval, Decision},
+        corrections::{Correction, Fix},
+        customers::{
+            credentials::Digest,
+            login::{Asker, Holder, LoginAction, LoginCommand, LoginRequest},
             person::{Identity, PersonAction, Registration},
         },
+        oversight::{AdminOutcome, AdminQuery, AdminRequest},
+        reads::corrections::Bets,
         sportsbook::Ticket,
-        types::{AccountId, EventId, MarketId, Reference},
+        staff::Policy,
+        types::{AccountId, Actor, EventId, MarketId, Reference, Role, Roles},
     },
     shell::Exchange,
 };

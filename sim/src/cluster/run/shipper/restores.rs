@@ -7,7 +7,7 @@ use futures::executor::block_on;
 use stakehold_actors::{
     domain::{
         cell::Cell,
-        money::payments::{Flow, PaymentStatus, PaymentView},
+        payments::{Flow, PaymentStatus, PaymentView},
         types::MarketStatus,
     },
     shell::{Hold, recovery},

@@ -13,7 +13,7 @@ use stakehold_actors::{
     api::{Principal, Request, Response},
     domain::{
         cell::Cell,
-        money::payments::{Flow, PaymentStatus},
+        payments::{Flow, PaymentStatus},
         types::AccountId,
     },
     shell::kernel::Kernel,
@@ -105,8 +105,8 @@ impl Successor<'_> {
         let config = HostConfig {
             extra: vec![CellId::META],
             groups: Some(1),
-            format: stakehold_actors::domain::format::NEWEST,
-            oldest_format: stakehold_actors::domain::format::OLDEST_SERVED,
+            format: stakehold_actors::domain::past::format::NEWEST,
+            oldest_format: stakehold_actors::domain::past::format::OLDEST_SERVED,
             found: false,
             congested_at: CONGESTED_AT,
             segment_bytes: 1 << 20,

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    sportsbook::{
-        Exposure, LegQuestion, LegRisk, LegTerms, PricePolicy, PricedLeg, RunnerRisk, Ticket, TicketId, TicketStatus,
-    },
-    types::{Minor, Reference, Refusal, RunnerId},
+    sportsbook::{Exposure, LegQuestion, LegRisk, LegTerms, PricePolicy, PricedLeg, RunnerRisk, Ticket, TicketStatus},
+    types::{Minor, Reference, Refusal, RunnerId, TicketId},
 };
 
 use super::{

@@ -7,8 +7,8 @@ use std::{
 
 use stakehold_actors::domain::{
     command::Message,
-    sportsbook::{Exposure, OddsView, OfferView, RunnerRisk, Ticket, TicketId, TicketStatus},
-    types::{MarketId, RunnerId},
+    sportsbook::{Exposure, OddsView, OfferView, RunnerRisk, Ticket, TicketStatus},
+    types::{MarketId, RunnerId, TicketId},
 };
 use stakehold_raft::CellId;
 

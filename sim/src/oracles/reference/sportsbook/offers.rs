@@ -6,9 +6,9 @@ use stakehold_actors::domain::{
     listing::options::NonRunners,
     sportsbook::{
         Derivation, EachWay, Exposure, FeedOdds, LegQuestion, LegRisk, LegTerms, OddsSource, Offer, PricedLeg,
-        Reservation, RunnerRisk, TicketId,
+        Reservation, RunnerRisk,
     },
-    types::{EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
+    types::{EventId, MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId, Side, TicketId},
 };
 use stakehold_raft::CellId;
 

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     ordering::batch::BatchRefusal,
-    oversight::corrections::SpanLegs,
     sportsbook::{
-        Exposure, HouseTotals, Leg, LegResult, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, Ticket,
-        TicketId, TicketRequest, TicketStatus,
+        Exposure, HouseTotals, Leg, LegResult, LegRisk, PricePolicy, PricedLeg, PricedTicket, Reservation, SpanLegs,
+        Ticket, TicketRequest, TicketStatus,
     },
-    types::{MarketId, Minor, Reference, Refusal, RunnerId},
+    types::{MarketId, Minor, Reference, Refusal, RunnerId, TicketId},
 };
 use stakehold_raft::{CellId, machine::Stamp};
 

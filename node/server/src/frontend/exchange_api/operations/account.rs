@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{Request, Response},
-    domain::{oversight::login::LoginView, types::Minor},
+    domain::{customers::login::LoginView, types::Minor},
 };
 
 use super::common::{NoParams, WALLET, check_currency, check_wallet};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
     ordering::starting_price::RunnerSp,
-    reads::views::{BookView, RunnerBook},
+    trading::depth::{BookView, RunnerBook},
     types::Minor,
 };
 

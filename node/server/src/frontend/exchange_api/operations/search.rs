@@ -10,10 +10,9 @@ use stakehold_actors::{
         listing::{
             catalogue::MarketRow,
             filters::{self, FILTER_VALUES_MAX},
-            validation::NAME_CHARS_MAX,
         },
         ordering::order_details::OrderDetail,
-        types::{EventId, MarketStatus},
+        types::{EventId, MarketStatus, validation::NAME_CHARS_MAX},
     },
 };
 

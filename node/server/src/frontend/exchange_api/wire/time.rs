@@ -3,7 +3,7 @@
 use jiff::civil;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _, ser};
 use serde_json::value::RawValue;
-use stakehold_actors::domain::listing::validation::TIME_MAX;
+use stakehold_actors::domain::types::validation::TIME_MAX;
 
 use super::{
     lenient::{bare, mismatch},

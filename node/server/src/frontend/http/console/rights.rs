@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{Principal, Request, sportsbook::BookRequest},
     domain::{
-        oversight::{
-            admin::{AdminCommand, Policy, Role, Roles, StaffId},
-            protection::ProtectionChange,
-        },
+        command::AdminCommand,
+        customers::protection::ProtectionChange,
         sportsbook::HouseTerms,
-        types::{AccountId, MarketId, Minor, Reference},
+        staff::Policy,
+        types::{AccountId, MarketId, Minor, Reference, Role, Roles, StaffId},
     },
     shell::permitted,
 };

@@ -4,8 +4,8 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        money::payments::{Flow, PaymentNumber, PaymentQuery, Provider, StaffStep},
-        types::AccountId,
+        payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
+        types::{AccountId, Provider},
     },
 };
 

@@ -3,7 +3,7 @@
 use hyper::Method;
 use stakehold_actors::{
     api::Request,
-    domain::oversight::protection::{LimitKey, ProtectionChange},
+    domain::customers::protection::{LimitKey, ProtectionChange},
 };
 
 use super::{Input, Route, call};

@@ -3,7 +3,7 @@
 use hyper::Method;
 use stakehold_actors::{
     api::sportsbook::BookRequest,
-    domain::{sportsbook::TicketId, types::MarketId},
+    domain::types::{MarketId, TicketId},
 };
 
 use super::{AFTER, Act, ROWS_LIMIT, Route, Special, call, route};

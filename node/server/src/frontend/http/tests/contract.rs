@@ -5,11 +5,11 @@ use stakehold_actors::{
     api::{Request, Response},
     domain::{
         cell::MAX_HEARTBEAT_MS,
-        market::{BET_DELAY_MAX_S, RUNNERS_MAX},
-        money::wallet::MAX_BALANCE,
+        market::BET_DELAY_MAX_S,
         ordering::batch::{BATCH_MAX, CHANGES_MAX},
         trading::settlement::WHOLE_FACTOR,
-        types::AccountId,
+        types::{AccountId, RUNNERS_MAX},
+        wallet::MAX_BALANCE,
     },
 };
 

@@ -6,10 +6,9 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::Principal,
     domain::{
-        money::ledger::{Account, Posting},
-        oversight::admin::{Role, Roles},
+        ledger::{Account, Posting},
         records::Record,
-        types::AccountId,
+        types::{AccountId, Role, Roles},
     },
 };
 

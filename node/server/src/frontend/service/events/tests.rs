@@ -4,7 +4,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use stakehold_actors::{
     api::journal::PAGE_BYTES,
     domain::{
-        money::ledger::{Account, Checkpoint, Posting},
+        ledger::{Account, Checkpoint, Posting},
         records::Record,
         types::Minor,
     },

@@ -5,11 +5,10 @@ use std::{net::IpAddr, sync::atomic::Ordering::Relaxed, time::Duration};
 use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
-    domain::oversight::{
-        login::{
-            Digest, Factor, FactorKind, FactorUse, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest,
-            NameKey, UserName,
-        },
+    domain::customers::{
+        credentials::{Digest, NameKey, UserName},
+        factors::{Factor, FactorKind, FactorUse},
+        login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest},
         person::PersonAction,
     },
 };

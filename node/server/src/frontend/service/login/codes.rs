@@ -1,6 +1,9 @@
 //! Codes that people type: TOTP (RFC 6238 with SHA-1, six digits and 30 s) and recovery codes.
 
-use stakehold_actors::domain::oversight::login::{Digest, Factor, FactorKind, FactorUse, Secret, UserName};
+use stakehold_actors::domain::customers::{
+    credentials::{Digest, Secret, UserName},
+    factors::{Factor, FactorKind, FactorUse},
+};
 use stakehold_raft::seam::Entropy;
 use totp_rs::{Algorithm, Builder};
 

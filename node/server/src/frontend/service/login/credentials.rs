@@ -3,14 +3,13 @@
 use stakehold_actors::{
     api::{ApiError, Principal},
     domain::{
-        oversight::{
-            admin::{Role, Roles},
-            login::{
-                Asker, Digest, Grant, Holder, KEYS_MAX, Key, KeyKind, LoginAction, LoginOutcome, Profile, UserName,
-            },
+        customers::{
+            credentials::{Digest, Profile, UserName},
+            keys::{Grant, KEYS_MAX, Key, KeyKind},
+            login::{Asker, Holder, LoginAction, LoginOutcome},
             person::PersonAction,
         },
-        types::AccountId,
+        types::{AccountId, Role, Roles},
     },
     shell::ACCOUNT_READERS,
 };

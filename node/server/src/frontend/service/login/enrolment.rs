@@ -3,8 +3,11 @@
 use serde_json::Value;
 use stakehold_actors::{
     api::ApiError,
-    domain::oversight::login::{
-        Digest, FACTORS_MAX, FactorKind, Holder, Key, LoginAction, LoginOutcome, LoginQuery, LoginRequest,
+    domain::customers::{
+        credentials::Digest,
+        factors::{FACTORS_MAX, FactorKind},
+        keys::Key,
+        login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest},
     },
 };
 

@@ -10,7 +10,7 @@ use std::{
 use argon2::{Algorithm, Argon2, Params, Version};
 use stakehold_actors::{
     api::ApiError,
-    domain::oversight::login::{Digest, PasswordHash},
+    domain::customers::credentials::{Digest, PasswordHash},
 };
 use subtle::ConstantTimeEq as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};

@@ -4,7 +4,11 @@
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
-use stakehold_actors::domain::oversight::login::{Digest, Factor, FactorKind, FactorUse, Holder, Secret, UserName};
+use stakehold_actors::domain::customers::{
+    credentials::{Digest, Secret, UserName},
+    factors::{Factor, FactorKind, FactorUse},
+    login::Holder,
+};
 use webauthn_rs::prelude::{SecurityKey, Url, Uuid, Webauthn, WebauthnBuilder};
 
 const NAME: &str = "Stakehold";

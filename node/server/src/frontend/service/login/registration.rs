@@ -1,4 +1,4 @@
-//! Registration and the recovery of a password, by links in mail. [`stakehold_actors::domain::oversight::person`] has the steps.
+//! Registration and the recovery of a password, by links in mail. [`stakehold_actors::domain::customers::person`] has the steps.
 //!
 //! Until it is confirmed, a registration exists only in its link, encrypted. A request that names an address is answered
 //! before the address is looked up, so neither the answer nor its time tells whether it is known.
@@ -10,9 +10,10 @@ use chacha20poly1305::{KeyInit as _, XChaCha20Poly1305, aead::Aead as _};
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::{
-        oversight::{
+        customers::{
+            credentials::{NameKey, UserName},
             links::{Likeness, Mark},
-            login::{Asker, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, NameKey, UserName},
+            login::{Asker, Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest},
             person::{Details, NAMESAKES_MAX, PersonAction, Registration},
             protection::Period,
         },

@@ -13,9 +13,11 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{ApiError, Principal},
     domain::{
-        oversight::{
-            admin::Standing,
-            login::{Digest, Grant, Holder, KeyKind, LoginAction, LoginOutcome, LoginQuery, LoginRequest, LoginView},
+        customers::{
+            credentials::Digest,
+            keys::{Grant, KeyKind},
+            login::{Holder, LoginAction, LoginOutcome, LoginQuery, LoginRequest, LoginView},
+            restrictions::Standing,
         },
         types::Refusal,
     },

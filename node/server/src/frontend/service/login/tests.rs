@@ -6,12 +6,15 @@ use std::{
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        money::payments::PaymentNumber,
-        oversight::{
-            admin::{AdminCommand, ApprovalId, Policy, Roles},
-            login::{Digest, FactorKind, SESSION_MS, Secret},
+        command::AdminCommand,
+        customers::{
+            credentials::{Digest, Secret},
+            factors::FactorKind,
+            login::SESSION_MS,
         },
-        types::{Minor, Reference},
+        payments::PaymentNumber,
+        staff::Policy,
+        types::{ApprovalId, Minor, Reference, Roles},
     },
 };
 use tokio_util::sync::CancellationToken;

@@ -2,11 +2,8 @@
 //! secret is 256 random bits in hex. Any node can tell from the text which cell has its hash.
 
 use stakehold_actors::domain::{
-    oversight::{
-        admin::StaffId,
-        login::{Digest, Holder},
-    },
-    types::AccountId,
+    customers::{credentials::Digest, login::Holder},
+    types::{AccountId, StaffId},
 };
 use stakehold_raft::seam::Entropy;
 

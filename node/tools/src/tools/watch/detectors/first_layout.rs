@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 
 use super::{
     Books, Debt, Detectors, Dumping, LateBetting, Leaf, Odds, Positions, Spoofing, Subject, Table, Takeover, Traffic,

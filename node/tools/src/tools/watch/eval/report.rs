@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 
 use super::{Plan, schemes::Scheme, tape::Tape};
 use crate::tools::watch::{Alert, Subject};

@@ -1,7 +1,7 @@
 //! Writes made-up journal events in any order, and plays them back by time, as one cell's.
 
 use stakehold_actors::domain::{
-    records::FillKind,
+    reads::fills::FillKind,
     types::{MarketStatus, Side},
 };
 

@@ -3,7 +3,7 @@
 //! The market's cell posts the claim, and the wallet's cell the debt. They are joined in either order.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 
 use super::Context;
 use crate::tools::watch::{

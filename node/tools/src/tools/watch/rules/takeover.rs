@@ -1,7 +1,7 @@
 //! Account takeover: within two hours of a login from a new network, the credentials change and the money leaves.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::oversight::cases::Rule;
+use stakehold_actors::domain::customers::cases::Rule;
 
 use super::{Context, dumping::UNFAIR};
 use crate::tools::watch::{

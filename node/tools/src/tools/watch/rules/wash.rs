@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::{oversight::cases::Rule, types::Side};
+use stakehold_actors::domain::{customers::cases::Rule, types::Side};
 
 use super::Context;
 use crate::tools::watch::{

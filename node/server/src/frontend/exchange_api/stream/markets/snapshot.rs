@@ -6,11 +6,8 @@ use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     listing::catalogue::MarketState,
     ordering::starting_price::{Reconciliation, RunnerSp, StartingPrices},
-    reads::{
-        market_data::DepthView,
-        views::{BookView, MarketDelta},
-    },
-    trading::cross,
+    reads::{market_data::DepthView, views::MarketDelta},
+    trading::{cross, depth::BookView},
     types::Minor,
 };
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, btree_map::Entry};
 use crate::frontend::exchange_api::wire::Selections;
 use stakehold_actors::domain::{
     ordering::order_details::OrderFacts,
-    records::Fill,
+    reads::fills::Fill,
     types::{AccountId, MarketId, Minor, OrderId, OrderView},
 };
 use stakehold_raft::journal::Position;

@@ -17,7 +17,8 @@ use stakehold_actors::{
     domain::{
         listing::catalogue::MarketState,
         ordering::order_details::OrderFacts,
-        records::{Fill, Record},
+        reads::fills::Fill,
+        records::Record,
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },
 };

@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 use stakehold_actors::domain::{
     ordering::order_details::{OrderDetail, OrderFacts},
-    records::Fill,
+    reads::fills::Fill,
     types::{Minor, OrderView},
 };
 

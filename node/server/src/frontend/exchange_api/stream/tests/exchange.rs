@@ -15,20 +15,25 @@ use stakehold_actors::{
         journal::{JournalError, JournalRead},
     },
     domain::{
-        archive::filed_details::Selection,
         cell::Cell,
-        command::{Command, Effect, Fund, Instruction, Verdict},
+        command::{Command, Effect, Verdict},
         containers::paging::Paged,
-        format,
+        customers::{
+            credentials::{Digest, Network, Session},
+            keys::{Key, KeyKind},
+            login::{LoginOutcome, LoginRequest, LoginView},
+        },
         listing::{
             catalogue::Catalogue,
             options::{MarketOptions, NonRunners},
         },
         ordering::{
             batch::{Batch, BatchOrder},
+            instruction::{Fund, Instruction},
             order_details::{OrderDetail, OrderRefs},
         },
-        oversight::login::{Digest, Key, KeyKind, LoginOutcome, LoginRequest, LoginView, Network, Session},
+        past::format,
+        reads::bet_result::Selection,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, Reference, Refusal, RunnerId,
             Side,

@@ -7,11 +7,12 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::NewOrder,
     domain::{
-        command::{Command, Instruction, Replacement, WhichOrder},
+        command::Command,
         listing::catalogue::{Catalogue, MarketFlags},
         market::Market,
         ordering::{
             batch::BatchOrder,
+            instruction::{Instruction, Replacement, WhichOrder},
             order_details::{OrderDetail, OrderRefs},
             starting_price::OrderType,
         },

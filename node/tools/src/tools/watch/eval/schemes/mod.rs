@@ -11,7 +11,7 @@ mod rings;
 
 use std::collections::BTreeMap;
 
-use stakehold_actors::domain::{oversight::cases::Rule, trading::ladder::Tick};
+use stakehold_actors::domain::{customers::cases::Rule, trading::ladder::Tick};
 
 use super::{deal::Crowd, dice::Dice, script::Script, tape::Tape};
 use crate::tools::watch::Subject;

@@ -1,0 +1,5 @@
+//! Lifecycle.
+
+mod results;
+
+pub use self::results::{PendingResult, WrongResult};
