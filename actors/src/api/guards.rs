@@ -5,8 +5,9 @@
 use super::{Request, payments::PaymentRequest, sportsbook::BookRequest};
 use crate::domain::{
     customers::keys::Scope,
-    payments::{Flow, StaffStep},
+    payments::StaffStep,
     types::{
+        Flow,
         Role::{Auditor, Odds, Payments, Risk, Support, Trader},
         Roles,
     },

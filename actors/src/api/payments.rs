@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Access, Kind, Retry, RoutingKey};
 use crate::domain::{
-    payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
-    types::{AccountId, Minor, Reference},
+    payments::{PaymentNumber, PaymentQuery, StaffStep},
+    types::{AccountId, Flow, Minor, Reference},
 };
 
 /// All but `List` return [`Response::Payment`](super::Response::Payment).

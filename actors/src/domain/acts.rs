@@ -5,9 +5,12 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
-use crate::domain::types::{
-    AccountId, Actor, ApprovalId, MarketId, Minor, Reference, Refusal, StaffId,
-    validation::{self, InvalidField},
+use crate::domain::{
+    retries::references::Key,
+    types::{
+        AccountId, Actor, ApprovalId, MarketId, Minor, Reference, Refusal, StaffId,
+        validation::{self, InvalidField},
+    },
 };
 
 /// Acts that a cell keeps outside its journal.
@@ -114,4 +117,35 @@ pub struct Deed {
     pub reference: Option<Reference>,
     /// The other arguments, in words.
     pub detail: String,
+}
+
+impl Deed {
+    pub fn new(action: &str) -> Self {
+        Self { action: action.into(), ..Self::default() }
+    }
+
+    #[must_use]
+    pub fn for_account(self, account: AccountId) -> Self {
+        Self { account: Some(account), ..self }
+    }
+
+    #[must_use]
+    pub fn for_staff(self, staff: StaffId) -> Self {
+        Self { staff: Some(staff), ..self }
+    }
+
+    #[must_use]
+    pub fn with(self, detail: String) -> Self {
+        Self { detail, ..self }
+    }
+
+    pub(crate) fn under(self, reference: &Reference) -> Self {
+        Self { reference: Some(reference.clone()), ..self }
+    }
+
+    /// Where the cell stores the command's verdict, if it does.
+    pub(crate) fn key(&self) -> Option<Key> {
+        let reference = self.reference.as_ref()?;
+        Some(self.account.map_or_else(|| Key::operator(reference), |account| Key::wallet(account, reference)))
+    }
 }

@@ -84,6 +84,11 @@ impl Deadlines {
     }
 }
 
+/// Network and commit latency alone could trip a shorter timeout.
+pub const MIN_HEARTBEAT_MS: u64 = 500;
+/// A longer timeout would offer no useful protection.
+pub const MAX_HEARTBEAT_MS: u64 = 24 * 3_600_000;
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -22,6 +22,7 @@
 
 pub mod acts;
 pub mod archive;
+pub mod base;
 pub mod cell;
 pub mod command;
 pub mod containers;
@@ -44,6 +45,7 @@ pub mod retries;
 pub mod rules;
 pub mod sportsbook;
 pub mod staff;
+mod state;
 pub mod trading;
 pub mod types;
 pub mod wallet;

@@ -4,6 +4,7 @@
 //! since a record cannot be erased.
 
 use serde::{Deserialize, Serialize};
+use stakehold_raft::{journal::Journal, machine::Stamp};
 
 use crate::domain::{
     acts::Act,
@@ -94,4 +95,26 @@ pub enum Record {
         fill: Fill,
         correction: u64,
     },
+}
+
+/// A volume and its last record must fit in one mesh frame, which can be set as low as 3 MiB.
+const VOLUME_BYTES: usize = 2 << 20;
+
+/// A journal and the size at which its volumes close.
+#[derive(Clone, Debug)]
+pub(crate) struct Recorder {
+    pub journal: Journal,
+    pub volume_bytes: usize,
+}
+
+impl Default for Recorder {
+    fn default() -> Self {
+        Self { journal: Journal::default(), volume_bytes: VOLUME_BYTES }
+    }
+}
+
+impl Recorder {
+    pub(crate) fn append(&mut self, at: Stamp, record: &Record) {
+        self.journal.append(at, record, self.volume_bytes);
+    }
 }

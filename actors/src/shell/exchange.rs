@@ -62,9 +62,9 @@ use crate::{
         },
         listing::catalogue::MarketState,
         oversight::{AdminOutcome, AdminRequest},
-        payments::{Flow, PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
+        payments::{PaymentCommand, PaymentQuery, PaymentStatus, PaymentView, Step},
         sportsbook::HouseTotals,
-        types::{AccountId, HOME, MarketId, Refusal},
+        types::{AccountId, Flow, HOME, MarketId, Refusal},
     },
 };
 
@@ -370,7 +370,7 @@ impl Exchange {
     /// The status and the time of the last change of each unfinished payment in the cells that this node leads.
     pub fn unfinished_payments(&self) -> Vec<(PaymentStatus, Stamp)> {
         let led = self.replicas.iter().filter(|replica| replica.group.is_leader());
-        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.unfinished_payments()))).collect()
+        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.payments().unfinished_payments()))).collect()
     }
 
     pub(super) fn now_ms(&self) -> Stamp {
@@ -470,7 +470,7 @@ impl LocalHandler for Exchange {
             if let Request::Withdraw { account, amount, ref reference } = call.request
                 && self.hold().is_some()
                 && !leader.replica.read(|cell| {
-                    cell.is_lost_withdrawal(account, amount, reference)
+                    cell.payments().is_lost_withdrawal(account, amount, reference)
                         || cell.has_withdrawn(account, amount, reference)
                 })
             {
@@ -677,7 +677,10 @@ impl Exchange {
 
     /// The number of orders that each local cell has not archived.
     pub fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
-        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::orders_in_memory))).collect()
+        self.replicas
+            .iter()
+            .map(|replica| (replica.id, replica.read(|cell| cell.markets().orders_in_memory())))
+            .collect()
     }
 
     /// The number of proposals that wait for approval in each local cell.
@@ -697,15 +700,15 @@ impl Exchange {
     pub fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
         let now = self.router.now_ms();
         let count = |cell: &Cell| {
-            let holds = cell.holding_cases(now).count() + cell.lost_withdrawals().count();
-            [cell.open_cases(), holds as u64, cell.barred_accounts(now)]
+            let holds = cell.customers().holding_cases(now).count() + cell.payments().lost_withdrawals().count();
+            [cell.customers().open_cases(), holds as u64, cell.barred_accounts(now)]
         };
         self.replicas.iter().map(|replica| (replica.id, replica.read(count))).collect()
     }
 
     /// In each local cell, the feeds' heartbeats that are armed and the number of expiries so far.
     pub fn feed_counts(&self) -> Vec<(CellId, (u64, u64))> {
-        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::feed_counts))).collect()
+        self.replicas.iter().map(|replica| (replica.id, replica.read(|cell| cell.lifecycle().feed_counts()))).collect()
     }
 
     /// In each local cell, the corrections so far and the debts that hold gains.
@@ -715,7 +718,10 @@ impl Exchange {
 
     /// For each local cell, its pending results and those of them that wait for a confirmation.
     pub fn result_counts(&self) -> Vec<(CellId, (u64, u64))> {
-        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::result_counts))).collect()
+        self.replicas
+            .iter()
+            .map(|replica| (replica.id, replica.read(|cell| cell.lifecycle().result_counts())))
+            .collect()
     }
 
     /// For each local replica, the matches that wait to be voided or kept.
@@ -725,23 +731,29 @@ impl Exchange {
 
     /// Whether an upgrade has left staff without four eyes. Only a node with a replica of the home cell can tell.
     pub fn has_unwatched_staff(&self) -> bool {
-        self.replicas.get(HOME).is_some_and(|replica| replica.read(Cell::has_unwatched_staff))
+        self.replicas.get(HOME).is_some_and(|replica| replica.read(|cell| cell.staff().has_unwatched_staff()))
     }
 
     /// The oldest notice of each account in the cells that this node leads.
     pub fn waiting_notices(&self) -> Vec<(AccountId, Stamp, Notice)> {
         let led = self.replicas.iter().filter(|replica| replica.group.is_leader());
-        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.waiting_notices()))).collect()
+        led.flat_map(|replica| replica.read(|cell| Vec::from_iter(cell.customers().waiting_notices()))).collect()
     }
 
     /// The identities that wait for a decision in each local cell.
     pub fn identities_pending(&self) -> Vec<(CellId, u64)> {
-        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::identities_pending))).collect()
+        self.replicas
+            .iter()
+            .map(|replica| (replica.id, replica.read(|cell| cell.customers().identities_pending())))
+            .collect()
     }
 
     /// The sportsbook's position in each local cell.
     pub fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
-        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::house_totals))).collect()
+        self.replicas
+            .iter()
+            .map(|replica| (replica.id, replica.read(|cell| cell.sportsbook().house_totals())))
+            .collect()
     }
 
     /// Time from proposal to verdict, over all cells that this node has led.

@@ -3,14 +3,13 @@
 use stakehold_actors::domain::{
     acts::ActOutcome,
     cell::Cell,
-    command::{AdminCommand, Attributed, Command, Decision, Verdict},
+    command::{AdminCommand, Attributed, Command, Decision, UNOPPOSED_MS, Verdict},
     customers::{
         credentials::{Digest, PasswordHash, Secret, UserName},
         factors::FactorKind,
         login::{Asker, Holder, LoginAction, LoginCommand},
         restrictions::{HOLD_MS, Standing},
     },
-    oversight::UNOPPOSED_MS,
     past::format,
     staff::Policy,
     types::{AccountId, Actor, ApprovalId, HOME, Minor, Reference, Refusal, Role, Roles, StaffId},

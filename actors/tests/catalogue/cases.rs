@@ -10,8 +10,8 @@ use stakehold_actors::domain::{
     },
     oversight::{AdminOutcome, AdminQuery},
     past::format,
-    payments::{Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId},
-    types::{AccountId, Actor, Minor, Provider, Refusal, StaffId, decimals::Currency},
+    payments::{Dispute, Facts, NewPayment, Observation, PaymentCommand, PaymentId},
+    types::{AccountId, Actor, Flow, Minor, Provider, Refusal, StaffId, decimals::Currency},
 };
 
 use crate::catalogue::rig::{BACKER, LAYER, Rig};

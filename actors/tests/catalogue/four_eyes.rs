@@ -18,11 +18,11 @@ use stakehold_actors::domain::{
         starting_price::SpTerms,
     },
     past::format,
-    payments::{Flow, NewPayment, PaymentCommand, PaymentId},
+    payments::{NewPayment, PaymentCommand, PaymentId},
     sportsbook::{BookCommand, FeedOdds, HouseTerms, OddsSource, Offer},
     staff::Policy,
     types::{
-        AccountId, Actor, ApprovalId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor,
+        AccountId, Actor, ApprovalId, EventId, Flow, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor,
         OrderRequest, Provider, Refusal, Role, Roles, RunnerId, Side, StaffId, decimals::Currency,
     },
 };

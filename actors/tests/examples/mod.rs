@@ -8,7 +8,7 @@ mod world;
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::{Command, Effect, Verdict},
         ordering::instruction::{Fund, Instruction, OrderKey, Replacement},
         past::format,

@@ -8,10 +8,10 @@ use stakehold_actors::{
         containers::paging::Paged,
         past::format,
         payments::{
-            Dispute, Facts, Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey,
-            PaymentKind, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep,
+            Dispute, Facts, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentKey, PaymentKind,
+            PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep,
         },
-        types::{Actor, Minor, Provider, decimals::Currency},
+        types::{Actor, Flow, Minor, Provider, decimals::Currency},
     },
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};

@@ -1,7 +1,10 @@
 //! The records of the fake payment provider, without I/O. `dev` serves them, and the simulator uses them directly.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::{customers::cases::DAY_MS, payments::Flow, types::Minor};
+use stakehold_actors::domain::{
+    customers::cases::DAY_MS,
+    types::{Flow, Minor},
+};
 
 use crate::protocol::payments::generic::{Dispute, Order, Page, Record, Status};
 

@@ -18,8 +18,8 @@ use stakehold_actors::{
         command::AdminCommand,
         ledger::Account,
         oversight::AdminRequest,
-        payments::{Flow, PaymentId, PaymentQuery, PaymentStatus, PaymentView, Terms},
-        types::{AccountId, Actor, Minor, Provider, Reference, decimals::Currency},
+        payments::{PaymentId, PaymentQuery, PaymentStatus, PaymentView, Terms},
+        types::{AccountId, Actor, Flow, Minor, Provider, Reference, decimals::Currency},
     },
     shell::{
         Exchange,

@@ -5,7 +5,7 @@ use std::mem::discriminant;
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::{Command, Verdict},
         ordering::instruction::{Action, Admission, Fund, Instruction, OrderKey, Replacement},
         types::{

@@ -10,10 +10,9 @@ use stakehold_actors::domain::{
     ledger::Account,
     past::format::PAYMENT_SAFEGUARDS,
     payments::{
-        Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView, StaffStep,
-        Step,
+        Handling, NewPayment, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView, StaffStep, Step,
     },
-    types::{AccountId, Actor, Minor, Provider, Reference, StaffId, decimals::Currency},
+    types::{AccountId, Actor, Flow, Minor, Provider, Reference, StaffId, decimals::Currency},
 };
 use stakehold_common::{
     fake_books::Books,

@@ -11,7 +11,7 @@ mod tickets;
 use std::collections::VecDeque;
 
 use stakehold_actors::domain::{
-    cell::views::Needed,
+    base::Needed,
     command::{AdminCommand, Attributed, Command, Effect, Message, Verdict},
     customers::{
         cases::{CaseId, Finding, Review, Rule, Subject},

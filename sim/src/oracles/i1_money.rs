@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 use stakehold_actors::domain::{
     command::{Command, Effect, Message, Verdict},
     ledger::audit::AuditPart,
-    payments::{Flow, PaymentQuery, PaymentStatus},
+    payments::{PaymentQuery, PaymentStatus},
     sportsbook::TicketStatus,
-    types::{AccountId, MarketId, TicketId},
+    types::{AccountId, Flow, MarketId, TicketId},
 };
 use stakehold_raft::{
     CellId, Cells,

@@ -38,7 +38,7 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::StatementLine,
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::{Command, Effect, Message, Verdict},
         corrections::CorrectionMessage,
         ordering::instruction::{Funded, Instruction, OrderKey},

@@ -2,7 +2,8 @@
 
 use stakehold_actors::{
     domain::{
-        cell::{Cell, views::Needed},
+        base::Needed,
+        cell::Cell,
         command::{Attributed, Command, Decision, Verdict},
         corrections::{Correction, Fix},
         ordering::{

@@ -1,22 +1,20 @@
 //! The wallet's side of the funding protocol: sending money with an instruction, and applying credits and collections
 //! from markets.
 
-use stakehold_raft::reached;
+use crate::domain::sportsbook::Host as _;
+use stakehold_raft::{CellId, reached};
 
-use super::{Cell, apply_context::ApplyContext};
+use super::context::Context;
 use crate::domain::{
     command::{Message, Verdict},
+    customers::Customers,
     ledger::Account,
     ordering::instruction::{Fund, Funded},
     types::{AccountId, MarketId, Minor, Refusal},
-    wallet::{
-        MAX_BALANCE,
-        statement::LineKind,
-        transfers::{CollectLine, CreditLine},
-    },
+    wallet::{MAX_BALANCE, statement::LineKind, transfers::CreditLine},
 };
 
-impl Cell {
+impl Context<'_> {
     /// The smallest [`Fund`] amount that this cell accepts. A format upgrade never raises it.
     fn least_funding(&self) -> Minor {
         if self.rules.funding_of_nothing { Minor::ZERO } else { Minor(1) }
@@ -24,7 +22,7 @@ impl Cell {
 
     /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
     /// without money: only the market's cell decides, and the margin there may suffice by then.
-    pub(super) fn fund(&mut self, ctx: &mut ApplyContext<'_>, fund: Fund) -> Result<Verdict, Refusal> {
+    pub(super) fn fund(&mut self, customers: &Customers, fund: Fund) -> Result<Verdict, Refusal> {
         let Fund { instruction, admission, attempt, amount } = fund;
         let (account, market) = (instruction.account(), instruction.market());
         if !self.holds_wallet(account) {
@@ -34,16 +32,16 @@ impl Cell {
         if amount < self.least_funding() || amount > MAX_BALANCE || attempt == 0 {
             return Err(Refusal::InvalidAmount);
         }
-        if ctx.congested(to) {
+        if self.congested(to) {
             reached!("fund.congested");
             return Ok(Verdict::Busy);
         }
-        let taken = if ctx.stamp > admission.good_until {
+        let taken = if self.now > admission.good_until {
             Err(Refusal::Expired)
         } else if amount == Minor::ZERO {
             Ok(())
         } else {
-            self.take_for_market(ctx, account, market, amount)
+            self.take_for_market(customers, account, market, amount)
         };
         let (amount, refusal) = match taken {
             Ok(()) => (amount, None),
@@ -54,78 +52,51 @@ impl Cell {
         let reports_means = self.rules.wallet_tells_its_means;
         let means = refusal.filter(|_| reports_means).and_then(|refusal| wallet?.means(market, refusal));
         let is_limited = matches!(refusal, Some(Refusal::StakeLimit | Refusal::LossLimit));
-        let means = if is_limited { self.limited_means(ctx.stamp, account, market) } else { means };
+        let means = if is_limited { customers.limited_means(self, self.now, account, market) } else { means };
         let funded = Funded { instruction, admission, attempt, amount, refusal, discount_bp };
         reached!("fund.wallet_could_not_pay", refusal.is_some());
-        if to == self.head.id {
+        if to == self.id {
             reached!("fund.within_a_cell");
-            ctx.post(Account::Wallet(account), Account::Held(market, account), amount);
-            self.apply_funding(ctx, funded, means);
+            self.ledger.post(Account::Wallet(account), Account::Held(market, account), amount);
+            self.apply_funding(customers, funded, means);
         } else {
             reached!("fund.sent");
-            ctx.post(Account::Wallet(account), self.transit_to(to), amount);
+            self.base.ledger.post(Account::Wallet(account), self.transit_to(to), amount);
             let message = match means {
                 Some(means) => Message::Unpaid { funded, means },
                 None => Message::Funded(funded),
             };
-            self.send(ctx, to, message);
+            self.send(to, message);
         }
         Ok(Verdict::Funding)
     }
 
     fn take_for_market(
         &mut self,
-        ctx: &ApplyContext<'_>,
+        customers: &Customers,
         account: AccountId,
         market: MarketId,
         amount: Minor,
     ) -> Result<(), Refusal> {
-        self.check_funding(ctx.stamp, account, amount)?;
-        self.wallets
+        customers.check_funding(self, self.now, account, amount)?;
+        self.base
+            .wallets
             .change(account, |wallet| {
                 if wallet.cap.is_some_and(|cap| wallet.in_markets() + amount > cap) {
                     return Err(Refusal::AccountCap);
                 }
                 wallet.take(amount)?;
                 wallet.moved(market, amount);
-                wallet.note(ctx.stamp, LineKind::Fund, amount, Some(market), None);
+                wallet.note(self.now, LineKind::Fund, amount, Some(market), None);
                 Ok(())
             })
             .ok_or(Refusal::UnknownAccount)?
     }
 
     /// Applies [`Message::Credits`].
-    pub(super) fn credits(
-        &mut self,
-        ctx: &mut ApplyContext<'_>,
-        from: stakehold_raft::CellId,
-        market: MarketId,
-        lines: &[CreditLine],
-    ) {
+    pub(super) fn credits(&mut self, from: CellId, market: MarketId, lines: &[CreditLine]) {
         for line in lines {
-            self.credit_wallet(ctx, self.transit_from(from), market, line);
-        }
-    }
-
-    /// Applies [`Message::Collect`].
-    pub(super) fn collect(
-        &mut self,
-        ctx: &mut ApplyContext<'_>,
-        from: stakehold_raft::CellId,
-        market: MarketId,
-        lines: &[CollectLine],
-    ) {
-        for line in lines {
-            self.charge_wallet(ctx, self.transit_from(from), market, line);
-        }
-    }
-
-    /// Applies [`Message::Left`]. A wallet with money still in transit keeps the market, which repeats the message when
-    /// it returns that money.
-    pub(super) fn left(&mut self, market: MarketId, accounts: &[AccountId]) {
-        for account in accounts {
-            self.wallets.change(*account, |wallet| wallet.left(market));
-            self.forget_write_off(*account, market);
+            self.credit_wallet(self.transit_from(from), market, line);
         }
     }
 }

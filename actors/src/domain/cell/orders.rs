@@ -5,18 +5,20 @@ use std::sync::Arc;
 
 use stakehold_raft::{CellId, machine::Stamp, reached};
 
-use super::{
-    Cell,
-    apply_context::{ApplyContext, TRADING},
-    dedup::DedupLookup,
-};
+use super::{context::Context, money::TRADING};
 use crate::domain::{
+    base::DedupLookup,
     command::{Effect, Verdict},
+    customers::Customers,
     deadlines::Deadline,
     ledger::Account,
-    market::{Market, PlaceError, ReplaceRequest},
+    market::{PlaceError, ReplaceRequest},
     markets::funding::{MAX_PENDING_MS, Pending, max_attempts},
-    ordering::instruction::{Action, Admission, Funded, Instruction, Replacement},
+    ordering::{
+        cash_out::{CashOut, CashOutRecord},
+        instruction::{Action, Admission, Funded, Instruction},
+    },
+    records::Record,
     retries::{
         references::{Key, Stored},
         refusals::Refused,
@@ -34,49 +36,42 @@ enum Taken {
     Delayed(Stamp),
 }
 
-impl From<&Replacement> for ReplaceRequest {
-    fn from(replacement: &Replacement) -> Self {
-        let Replacement { account, order, price, ref reference, .. } = *replacement;
-        Self { account, order, price, reference: reference.clone(), index: 0 }
-    }
-}
-
-impl Cell {
+impl Context<'_> {
     /// Executes an instruction with the margin that is already in the market.
     pub(super) fn execute(
         &mut self,
-        ctx: &mut ApplyContext<'_>,
+        customers: &Customers,
         instruction: &Instruction,
         admission: Admission,
     ) -> Result<Verdict, Refusal> {
         let (key, content) = (Key::order(instruction), instruction.content());
-        if self.market_cell(instruction.market()) != Some(self.head.id) {
+        if self.market_cell(instruction.market()) != Some(self.id) {
             return Err(Refusal::UnknownMarket);
         }
         let outcome = match self.claim(instruction.market(), key, content) {
             DedupLookup::Refused(refusal) => return Err(refusal),
             DedupLookup::Duplicate(verdict) => {
                 let outcome = verdict.outcome(instruction);
-                self.emit_decided(ctx, instruction, content, outcome.clone());
+                self.emit_decided(instruction, content, outcome.clone());
                 outcome
             }
             DedupLookup::New => {
-                if let Some(due) = self.delayed_until(instruction)? {
+                if let Some(due) = self.markets.delayed_until(instruction)? {
                     return Ok(Verdict::Delayed(due));
                 }
-                if let Some(pending) = self.pending(instruction.market(), key) {
+                if let Some(pending) = self.markets.pending(instruction.market(), key) {
                     if pending.instruction != *instruction {
                         return Err(Refusal::ReferenceReused);
                     }
                     return Ok(Verdict::Pending { short: pending.short, attempt: pending.attempt });
                 }
-                let outcome = match self.attempt(ctx, instruction, admission, Minor::ZERO) {
+                let outcome = match self.attempt(customers, instruction, admission, Minor::ZERO) {
                     Err(PlaceError::Short(short)) => return Ok(Verdict::NeedsFunds(short)),
                     Err(PlaceError::Refused(refusal)) => Err(refusal),
                     Ok(Taken::Delayed(due)) => return Ok(Verdict::Delayed(due)),
                     Ok(Taken::Executed(view)) => Ok(view),
                 };
-                self.decide(ctx, key, content, instruction, admission, outcome.clone());
+                self.decide(key, content, instruction, admission, outcome.clone());
                 outcome
             }
         };
@@ -84,133 +79,108 @@ impl Cell {
     }
 
     /// Applies [`Message::Funded`].
-    pub(super) fn funded(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, funded: Funded) {
+    pub(super) fn funded(&mut self, customers: &Customers, from: CellId, funded: Funded) {
         let held = Account::Held(funded.instruction.market(), funded.instruction.account());
         reached!("fund.arrived");
-        ctx.post(self.transit_from(from), held, funded.amount);
-        self.apply_funding(ctx, funded, None);
+        self.base.ledger.post(self.transit_from(from), held, funded.amount);
+        self.apply_funding(customers, funded, None);
     }
 
     /// Decides a funded instruction, or holds it for more funds. Its money is already posted to [`Account::Held`]. If
     /// the wallet could not pay, it carries the wallet's refusal and possibly the account's `means`.
-    pub(super) fn apply_funding(&mut self, ctx: &mut ApplyContext<'_>, funded: Funded, means: Option<Minor>) {
+    pub(super) fn apply_funding(&mut self, customers: &Customers, funded: Funded, means: Option<Minor>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market) = (instruction.account(), instruction.market());
         let (key, content) = (Key::order(&instruction), instruction.content());
+        assert!(!amount.is_negative(), "I1: a funding of account {account} brings {amount}");
         if amount.is_positive() {
             self.on_funding(market, |funding| funding.enter(account));
         }
         match self.claim(market, key, content) {
             DedupLookup::Refused(refusal) => {
-                self.refund(ctx, market, account, amount);
-                return self.emit_decided(ctx, &instruction, content, Err(refusal));
+                self.refund(market, account, amount);
+                return self.emit_decided(&instruction, content, Err(refusal));
             }
             DedupLookup::Duplicate(verdict) => {
                 reached!("fund.already_decided", amount.is_positive());
-                self.refund(ctx, market, account, amount);
-                return self.emit_decided(ctx, &instruction, content, verdict.outcome(&instruction));
+                self.refund(market, account, amount);
+                return self.emit_decided(&instruction, content, verdict.outcome(&instruction));
             }
             DedupLookup::New => {}
         }
-        if let Some(repeat) = self.delayed_until(&instruction).transpose() {
-            self.refund(ctx, market, account, amount);
+        if let Some(repeat) = self.markets.delayed_until(&instruction).transpose() {
+            self.refund(market, account, amount);
             return match repeat {
-                Ok(due) => self.emit_delayed(ctx, &instruction, due),
-                Err(refusal) => self.emit_decided(ctx, &instruction, content, Err(refusal)),
+                Ok(due) => self.emit_delayed(&instruction, due),
+                Err(refusal) => self.emit_decided(&instruction, content, Err(refusal)),
             };
         }
         let mut available = amount;
-        if let Some(pending) = self.pending(market, key) {
+        if let Some(pending) = self.markets.pending(market, key) {
             if pending.instruction != instruction {
-                self.refund(ctx, market, account, amount);
-                return self.emit_decided(ctx, &instruction, content, Err(Refusal::ReferenceReused));
+                self.refund(market, account, amount);
+                return self.emit_decided(&instruction, content, Err(Refusal::ReferenceReused));
             }
             if attempt <= pending.attempt {
                 // A duplicate funding, from a sender that had not seen the first.
                 reached!("fund.same_again");
                 let (short, attempt) = (pending.short, pending.attempt);
-                self.refund(ctx, market, account, amount);
-                return self.emit_pending(ctx, &instruction, content, short, attempt);
+                self.refund(market, account, amount);
+                return self.emit_pending(&instruction, content, short, attempt);
             }
             reached!("fund.second");
             available += self.take_pending(market, key).map_or(Minor::ZERO, |pending| pending.held);
         }
         let mut refusal = refusal.filter(|refusal| !self.may_ask_for_less(attempt, *refusal));
-        let mut tried = self.attempt(ctx, &instruction, admission, available);
+        let mut tried = self.attempt(customers, &instruction, admission, available);
         if let (Err(PlaceError::Short(short)), Some(means)) = (&mut tried, means)
-            && self.means_suffice(&instruction, attempt, available + *short, means)
+            && self.markets.means_suffice(&instruction, attempt, available + *short, means)
         {
             reached!("fund.within_its_means", refusal.is_some());
             refusal = None;
             // Return what is held and start over. Two orders that each held a part would deadlock.
-            self.refund(ctx, market, account, available);
+            self.refund(market, account, available);
             *short += std::mem::take(&mut available);
         }
         let outcome = match (tried, refusal) {
-            (Ok(Taken::Delayed(_)), _) => return self.grant_discount(market, account, discount_bp),
+            (Ok(Taken::Delayed(_)), _) => return self.markets.grant_discount(market, account, discount_bp),
             (Ok(Taken::Executed(view)), _) => Ok(view),
             (Err(PlaceError::Refused(refusal)), _) | (Err(PlaceError::Short(_)), Some(refusal)) => Err(refusal),
             (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.rules) => Err(Refusal::InsufficientFunds),
             (Err(PlaceError::Short(short)), None) => {
-                let expires = admission.good_until.min(ctx.stamp.saturating_add(MAX_PENDING_MS)).saturating_add(1);
+                let expires = admission.good_until.min(self.now.saturating_add(MAX_PENDING_MS)).saturating_add(1);
                 reached!("fund.pending");
-                self.emit_pending(ctx, &instruction, content, short, attempt);
+                self.emit_pending(&instruction, content, short, attempt);
                 let pending = Pending { instruction, admission, attempt, held: available, short, expires };
                 self.on_funding(market, |funding| funding.hold(key, pending));
-                return self.head.deadlines.set(expires, Deadline::Pending(market, key));
+                return self.deadlines.set(expires, Deadline::Pending(market, key));
             }
         };
         match outcome {
-            Err(_) => self.refund(ctx, market, account, available),
-            Ok(_) => self.grant_discount(market, account, discount_bp),
+            Err(_) => self.refund(market, account, available),
+            Ok(_) => self.markets.grant_discount(market, account, discount_bp),
         }
-        self.decide(ctx, key, content, &instruction, admission, outcome);
-    }
-
-    /// Whether to retry despite the wallet's refusal. The first amount was estimated while other orders were in flight,
-    /// and may exceed the actual shortfall.
-    fn may_ask_for_less(&self, attempt: u8, refusal: Refusal) -> bool {
-        let for_money = matches!(
-            refusal,
-            Refusal::InsufficientFunds | Refusal::AccountCap | Refusal::StakeLimit | Refusal::LossLimit
-        );
-        for_money && attempt == 1 && self.rules.asks_for_less
-    }
-
-    /// Whether to retry because the account's `means` cover its margin plus `more`. The money that the wallet lacked
-    /// was then in transit or held for the account's other orders in this market.
-    fn means_suffice(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
-        let Some(slot) = self.markets.get(&instruction.market()) else { return false };
-        slot.market.margin(instruction.account()) + more <= means && slot.funding.has_patience(attempt)
-    }
-
-    fn grant_discount(&mut self, market: MarketId, account: AccountId, discount_bp: u32) {
-        if let Some(slot) = self.markets.get_mut(&market)
-            && slot.market.discount(account).is_some_and(|known| known != discount_bp)
-            && slot.market.flags().discount
-        {
-            Arc::make_mut(&mut slot.market).set_discount(account, discount_bp);
-        }
+        self.decide(key, content, &instruction, admission, outcome);
     }
 
     /// Tries the instruction with the account's margin plus `money` from [`Account::Held`]. On error nothing changes
     /// and the money stays held.
     fn attempt(
         &mut self,
-        ctx: &mut ApplyContext<'_>,
+        customers: &Customers,
         instruction: &Instruction,
         admission: Admission,
         money: Minor,
     ) -> Result<Taken, PlaceError> {
         let (account, id) = (instruction.account(), instruction.market());
-        let slot = self.markets.get(&id).ok_or(Refusal::UnknownMarket)?;
-        if ctx.stamp > admission.good_until {
+        let slot = self.markets.slot(id).ok_or(Refusal::UnknownMarket)?;
+        if self.now > admission.good_until {
             reached!("order.expired");
             return Err(Refusal::Expired.into());
         }
-        self.admin.standing(account).require_active()?;
-        self.require_may_bet(ctx.stamp, account)?;
-        if admission.cancel_epoch < self.cancel_epoch(slot, account) {
+        customers.standing(account).require_active()?;
+        customers.require_may_bet(self.now, account)?;
+        if admission.cancel_epoch < self.markets.cancel_epoch(slot, account) {
             reached!("order.cancelled_on_its_way");
             return Err(Refusal::Cancelled.into());
         }
@@ -228,29 +198,28 @@ impl Cell {
         }
         self.check_rounding(&slot.market, instruction)?;
         if slot.market.has_firm_delay() {
-            return self.begin_delay(ctx, instruction, admission, money).map(Taken::Delayed);
+            return self.begin_delay(instruction, admission, money).map(Taken::Delayed);
         }
-        self.carry_out(ctx, instruction, money, None).map(Taken::Executed)
+        self.carry_out(instruction, money, None).map(Taken::Executed)
     }
 
     /// Executes an instruction that was admitted. `moved` is the size of a replacement that has served a firm delay.
     pub(super) fn carry_out(
         &mut self,
-        ctx: &mut ApplyContext<'_>,
         instruction: &Instruction,
         money: Minor,
         moved: Option<Minor>,
     ) -> Result<OrderView, PlaceError> {
         let (account, id) = (instruction.account(), instruction.market());
         if let Action::CashOut(call) = instruction.action() {
-            return self.cash_out(ctx, call, instruction.content(), money);
+            return self.cash_out(call, instruction.content(), money);
         }
-        let stamp = ctx.stamp;
-        let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
+        let stamp = self.now;
+        let (order, others) = (self.next_order(), self.markets.event_exposure_others(id, account));
         let stays_post_only = self.rules.stays_post_only;
         let rules = self.rules;
         let (view, self_cancelled) = self
-            .on_market(ctx, id, TRADING, |market, changes| {
+            .on_market(id, TRADING, |market, changes| {
                 let view = match instruction.action() {
                     Action::Place(request) => {
                         let placed = market.place(stamp, order, request, money, others, changes)?;
@@ -278,70 +247,23 @@ impl Cell {
             .ok_or(Refusal::UnknownMarket)??;
         if !self_cancelled.is_empty()
             && self.rules.self_cancels
-            && let Some(slot) = self.markets.get_mut(&id)
+            && let Some(slot) = self.markets.slot_mut(id)
         {
             Arc::make_mut(&mut slot.self_cancelled).extend(self_cancelled);
         }
         for _ in 0..instruction.order_count() {
-            if self.has_catalogue() {
-                self.index_order(self.next_order(), id);
+            if self.rules.catalogue {
+                self.base.index_order(self.next_order(), id);
             }
-            self.head.orders += 1;
+            self.markets.orders += 1;
         }
-        ctx.post(Account::Held(id, account), Account::Margin(id, account), money);
+        self.ledger.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
-    }
-
-    /// Checks an instruction's references and market version.
-    pub(super) fn check_terms(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
-        if let Some(refs) = instruction.refs() {
-            self.require_catalogue()?;
-            refs.validate().map_err(|_| Refusal::InvalidDefinition)?;
-        }
-        match instruction {
-            Instruction::Batch(batch) => {
-                self.require_catalogue()?;
-                batch.validate().map_err(|_| Refusal::InvalidDefinition)?;
-            }
-            Instruction::ReplaceAt(_) => self.require_catalogue()?,
-            Instruction::CashOut(call) => self.check_cash_out_terms(call)?,
-            _ => {}
-        }
-        if let Some(version) = instruction.market_version() {
-            self.require_catalogue()?;
-            if version != market.version() {
-                return Err(Refusal::MarketChanged);
-            }
-        }
-        if let Instruction::Batch(batch) = instruction {
-            self.check_later_keys(batch.account, batch.market, &batch.reference, batch.orders.len())?;
-        }
-        Ok(())
-    }
-
-    /// See [`Market::check_rounding`].
-    pub(super) fn check_rounding(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
-        match instruction.action() {
-            Action::Place(order) => market.check_rounding(order, self.rules),
-            Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.rules),
-            // The market checks each order of these in its turn.
-            Action::Batch(_) | Action::CashOut(_) => Ok(()),
-        }
-    }
-
-    /// The account's exposure in the other markets of the event; counted only where a cap needs it.
-    pub(super) fn event_exposure_others(&self, id: MarketId, account: AccountId) -> Minor {
-        let Some(slot) = self.markets.get(&id) else { return Minor::ZERO };
-        if slot.market.definition().event_cap.is_none() {
-            return Minor::ZERO;
-        }
-        self.event_exposure(slot.market.definition().event, account) - slot.market.exposure(account)
     }
 
     /// Stores an instruction's verdict and emits it. An accepted cash-out has already stored its own.
     pub(super) fn decide(
         &mut self,
-        ctx: &mut ApplyContext<'_>,
         key: Key,
         content: u64,
         instruction: &Instruction,
@@ -352,7 +274,7 @@ impl Cell {
         if let Err(refusal) = outcome {
             let refused =
                 Refused { key, call: Key::call(instruction), content, refusal, keep_until: admission.good_until };
-            self.remember_refusal(ctx.stamp, Some(market), refused);
+            self.base.remember_refusal(self.now, Some(market), refused);
             self.remember_culprit(instruction, key, refusal);
         } else if let (Instruction::Batch(batch), Ok(first)) = (instruction, &outcome) {
             self.remember_batch(batch, content, first);
@@ -364,53 +286,29 @@ impl Cell {
                 verdicts.pin_call(Key::call(instruction));
             }
         }
-        self.emit_decided(ctx, instruction, content, outcome);
+        self.emit_decided(instruction, content, outcome);
     }
 
-    fn emit_decided(&self, ctx: &mut ApplyContext<'_>, instruction: &Instruction, content: u64, outcome: Outcome) {
-        ctx.emit(Effect::OrderDecided { key: instruction.key(), content, outcome });
+    fn emit_decided(&mut self, instruction: &Instruction, content: u64, outcome: Outcome) {
+        self.emit(Effect::OrderDecided { key: instruction.key(), content, outcome });
     }
 
-    fn emit_pending(
-        &self,
-        ctx: &mut ApplyContext<'_>,
-        instruction: &Instruction,
-        content: u64,
-        short: Minor,
-        attempt: u8,
-    ) {
-        ctx.emit(Effect::OrderPending { key: instruction.key(), content, short, attempt });
-    }
-
-    pub(super) fn pending(&self, market: MarketId, key: Key) -> Option<&Pending> {
-        self.markets.get(&market)?.funding.pending(key)
-    }
-
-    /// Removes a pending instruction and its deadline. Its money stays in [`Account::Held`].
-    fn take_pending(&mut self, market: MarketId, key: Key) -> Option<Pending> {
-        let pending = self.on_funding(market, |funding| funding.release(key)).flatten()?;
-        self.head.deadlines.clear(pending.expires, Deadline::Pending(market, key));
-        Some(pending)
+    fn emit_pending(&mut self, instruction: &Instruction, content: u64, short: Minor, attempt: u8) {
+        self.emit(Effect::OrderPending { key: instruction.key(), content, short, attempt });
     }
 
     /// Refuses a pending instruction and refunds its held money. Returns the removed entry.
-    pub(super) fn refuse_pending(
-        &mut self,
-        ctx: &mut ApplyContext<'_>,
-        market: MarketId,
-        key: Key,
-        refusal: Refusal,
-    ) -> Option<Pending> {
+    pub(super) fn refuse_pending(&mut self, market: MarketId, key: Key, refusal: Refusal) -> Option<Pending> {
         let pending = self.take_pending(market, key)?;
-        self.refund(ctx, market, pending.instruction.account(), pending.held);
+        self.refund(market, pending.instruction.account(), pending.held);
         let content = pending.instruction.content();
-        self.decide(ctx, key, content, &pending.instruction, pending.admission, Err(refusal));
+        self.decide(key, content, &pending.instruction, pending.admission, Err(refusal));
         Some(pending)
     }
 
     /// Refuses the pending instructions from an earlier epoch, which can no longer be accepted.
-    pub(super) fn refuse_stale_pending(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
-        let Some(slot) = self.markets.get(&id) else { return };
+    pub(super) fn refuse_stale_pending(&mut self, id: MarketId) {
+        let Some(slot) = self.markets.slot(id) else { return };
         let epoch = slot.market.epoch();
         let refusal = match slot.market.status() {
             MarketStatus::Closed => Refusal::MarketClosed,
@@ -418,36 +316,61 @@ impl Cell {
         };
         for key in slot.funding.select(|pending| pending.admission.epoch != epoch) {
             reached!("pending.outdated");
-            self.refuse_pending(ctx, id, key, refusal);
+            self.refuse_pending(id, key, refusal);
         }
     }
 
     /// Returns held money to the wallet. If the market is final or unknown, also tells the wallet to forget the market.
-    fn refund(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, account: AccountId, amount: Minor) {
+    fn refund(&mut self, market: MarketId, account: AccountId, amount: Minor) {
         if !amount.is_positive() {
             return;
         }
         reached!("fund.returned");
         let line = CreditLine { account, amount, kind: CreditKind::Return, left_market: amount };
-        self.pay(ctx, Account::Held(market, account), market, line);
-        if self.markets.get(&market).is_none_or(|slot| slot.market.finalised()) {
+        self.pay(Account::Held(market, account), market, line);
+        if self.markets.slot(market).is_none_or(|slot| slot.market.finalised()) {
             self.on_funding(market, |funding| funding.forget(account));
-            self.notify_left(ctx, market, [account]);
+            self.notify_left(market, [account]);
         }
     }
 
     pub(super) fn set_persistence(
         &mut self,
-        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
         order: crate::domain::types::OrderId,
         persistence: Persistence,
     ) -> Result<Verdict, Refusal> {
-        self.on_market(ctx, market, TRADING, |market, changes| {
-            market.set_persistence(account, order, persistence, changes)
-        })
-        .ok_or(Refusal::UnknownMarket)?
-        .map(Verdict::Order)
+        self.on_market(market, TRADING, |market, changes| market.set_persistence(account, order, persistence, changes))
+            .ok_or(Refusal::UnknownMarket)?
+            .map(Verdict::Order)
+    }
+
+    /// Executes an admitted cash-out with `money` from [`Account::Held`], and stores its verdicts. Returns the first
+    /// hedge. On error nothing changes and the money stays held.
+    fn cash_out(&mut self, call: &CashOut, content: u64, money: Minor) -> Result<OrderView, PlaceError> {
+        let CashOut { account, market: id, ref reference, share_bp, .. } = *call;
+        let trial = self.try_with_keys(self.now, call)?;
+        if trial.funds_needed > money {
+            return Err(PlaceError::Short(trial.funds_needed - money));
+        }
+        let result = self
+            .on_market(id, TRADING, |market, changes| market.commit_cash_out(trial, money, changes))
+            .ok_or(Refusal::UnknownMarket)?;
+        self.ledger.post(Account::Held(id, account), Account::Margin(id, account), money);
+        for order in &result.orders {
+            self.index_order(order.order, id);
+            self.markets.orders += 1;
+            let verdict = if order.index == 0 {
+                Stored::CashedOut(result.clone().into())
+            } else {
+                Stored::Accepted(order.clone())
+            };
+            self.remember(id, Key::of_order(account, id, reference, order.index), content, &verdict);
+        }
+        let (value, orders) = (result.value, result.orders.iter().map(|order| order.order).collect());
+        let record = CashOutRecord { account, market: id, reference: reference.clone(), share_bp, value, orders };
+        self.record(&Record::CashOut(Box::new(record)));
+        Ok(result.orders[0].clone())
     }
 }

@@ -197,3 +197,47 @@ pub struct Decision {
     pub approves: bool,
     pub reason: String,
 }
+
+impl AdminCommand {
+    pub(crate) fn deed(&self, money: fn(&Minor) -> String) -> Deed {
+        let of_staff = |action, staff: &StaffId| Deed::new(action).for_staff(*staff);
+        match self {
+            Self::AddStaff { staff, roles, .. } => of_staff("add_staff", staff).with(roles.to_string()),
+            Self::SetRoles { staff, roles } => of_staff("set_roles", staff).with(roles.to_string()),
+            Self::DisableStaff { staff } => of_staff("disable_staff", staff),
+            Self::Reset { holder, .. } => holder.named_in(Deed::new("reset_login")),
+            Self::SetStanding { account, standing } => {
+                Deed::new("set_standing").for_account(*account).with(standing.name().into())
+            }
+            Self::ReleaseHold { account } => Deed::new("release_hold").for_account(*account),
+            Self::SetPolicy(policy) => policy.deed(Safeguards::default(), money),
+            Self::SetRules(policy, safeguards) => policy.deed(*safeguards, money),
+            Self::AddCountedKey(key, threshold) => {
+                let deed = key.deed(money);
+                let threshold = threshold.map(|amount| format!(", daily threshold {}", money(&amount)));
+                Deed { detail: deed.detail + &threshold.unwrap_or_default(), ..deed }
+            }
+            Self::Claim(_) | Self::Allow(..) => Deed::new("count"),
+            Self::DismissNews { market } => Deed { market: Some(*market), ..Deed::new("dismiss_news") },
+            Self::ConfirmResult { market } => Deed { market: Some(*market), ..Deed::new("confirm_result") },
+            Self::DismissLostWithdrawal { account, reference } => {
+                Deed::new("dismiss_lost_withdrawal").for_account(*account).with(reference.to_string())
+            }
+            Self::ReviewCase { case, review } => {
+                Deed::new(if review.confirms { "confirm_case" } else { "dismiss_case" }).with(format!("case {case}"))
+            }
+            Self::ReopenLog { cell, epoch, abandoned } => {
+                let abandoned = abandoned.as_deref().unwrap_or("not known");
+                Deed::new("reopen_log").with(format!("{cell}, epoch {epoch}, abandoned checkpoint: {abandoned}"))
+            }
+            Self::AddServiceKey { key, roles, .. } => of_staff("add_service_key", key).with(roles.to_string()),
+            Self::RevokeServiceKey { key } => of_staff("revoke_service_key", key),
+            Self::SetIdentity { account, identity, gates, .. } => {
+                let gates = gates.map(|gates| format!(", required for {:?}", gates.list())).unwrap_or_default();
+                Deed::new("set_identity").for_account(*account).with(format!("{identity:?}{gates}").to_lowercase())
+            }
+            Self::FeedHeartbeat { .. } => Deed::new("feed_heartbeat"),
+            Self::Note(deed) => deed.clone(),
+        }
+    }
+}

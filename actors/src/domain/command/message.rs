@@ -4,10 +4,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    corrections::{Correction, CorrectionMessage},
+    corrections::CorrectionMessage,
     customers::{credentials::NameKey, links::LinkMessage, restrictions::Standing},
     ordering::instruction::Funded,
-    rules::Rules,
     sportsbook::BookMessage,
     staff::{Claim, Policy, Safeguards},
     types::{AccountId, MarketId, Minor},
@@ -97,5 +96,29 @@ pub enum Oversight {
 impl From<Oversight> for Message {
     fn from(message: Oversight) -> Self {
         Self::Oversight(Box::new(message))
+    }
+}
+
+impl Message {
+    /// The money in the message, signed: a collection is money that must come back.
+    pub(crate) fn money(&self) -> i128 {
+        match self {
+            Message::Funded(funded) => i128::from(funded.amount.0),
+            Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
+            Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
+            Message::Unpaid { .. }
+            | Message::CancelAll { .. }
+            | Message::Left { .. }
+            | Message::Marker { .. }
+            | Message::Policy(_)
+            | Message::Standing { .. }
+            | Message::Barred { .. }
+            | Message::Forget { .. }
+            | Message::Unverified { .. }
+            | Message::Sportsbook(_)
+            | Message::Correction(_)
+            | Message::Oversight(_)
+            | Message::CancelTakenIn { .. } => 0,
+        }
     }
 }

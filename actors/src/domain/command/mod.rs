@@ -9,12 +9,14 @@ mod approval;
 mod effect;
 mod message;
 
+use crate::domain::customers::login::{Asker, LoginAction};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
+pub(crate) use self::approval::Approvals;
 pub use self::{
     admin::{AdminCommand, Attributed, Decision},
-    approval::Approval,
+    approval::{APPROVAL_MS, Approval, UNOPPOSED_MS},
     effect::Effect,
     message::{Message, Oversight},
 };
@@ -335,5 +337,87 @@ pub enum Verdict {
 impl From<Amended> for Verdict {
     fn from((outcomes, released): Amended) -> Self {
         Self::Amended { outcomes, released }
+    }
+}
+
+/// Decides how much of a leader's capacity a command may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Priority {
+    /// Any client can cause these, so they are shed first.
+    Login,
+    NewOrder,
+    /// Holds capacity for one commit, while its order holds capacity in the market's cell.
+    Funding,
+    Other,
+    /// Operator commands, such as a suspension. They have a reserve of their own.
+    Operator,
+}
+
+impl Priority {
+    pub fn of(command: &Command) -> Self {
+        match command {
+            Command::Execute { .. } => Self::NewOrder,
+            Command::Fund(_) => Self::Funding,
+            Command::Login(login) => match (&login.asker, &login.action) {
+                (Asker::Admin { .. }, _) => Self::Operator,
+                // Shedding `Finish` would leave a correct password counted as a failure. The others revoke something.
+                (
+                    _,
+                    LoginAction::Pause { .. }
+                    | LoginAction::Finish { .. }
+                    | LoginAction::End { .. }
+                    | LoginAction::EndSessions { .. }
+                    | LoginAction::RemoveKey { .. },
+                ) => Self::Other,
+                (Asker::Node | Asker::Token | Asker::Session(_), _) => Self::Login,
+            },
+            Command::By(_) | Command::Resting { .. } | Command::Tested { .. } => Self::of(command.bare()),
+            Command::Sportsbook(command) => match **command {
+                BookCommand::Place(_) | BookCommand::Hold(_) => Self::NewOrder,
+                BookCommand::Confirm(_) => Self::Other,
+                BookCommand::SetTerms(_)
+                | BookCommand::SetOffer { .. }
+                | BookCommand::SetOdds { .. }
+                | BookCommand::SetMatchOdds { .. } => Self::Operator,
+            },
+            Command::Withdraw { .. }
+            | Command::Payment(_)
+            | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::Amend(_)
+            | Command::CancelEverywhere { .. }
+            | Command::Cancel { .. }
+            | Command::CancelAll { .. }
+            | Command::Protect { .. }
+            | Command::SetPersistence { .. } => Self::Other,
+            Command::CreateAccount { .. }
+            | Command::Deposit { .. }
+            | Command::SetCap { .. }
+            | Command::SetDiscount { .. }
+            | Command::CreateMarket { .. }
+            | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. }
+            | Command::SetDelayRules { .. }
+            | Command::Match { .. }
+            | Command::PutEvent { .. }
+            | Command::UpdateMarket { .. }
+            | Command::Open { .. }
+            | Command::Suspend { .. }
+            | Command::TurnInPlay { .. }
+            | Command::RemoveRunner { .. }
+            | Command::Settle { .. }
+            | Command::Resettle { .. }
+            | Command::Reconcile { .. }
+            | Command::Finalise { .. }
+            | Command::Marker { .. }
+            | Command::TrimJournal { .. }
+            | Command::Step
+            | Command::Correct(_)
+            | Command::OpenLog { .. }
+            | Command::Admin(_)
+            | Command::Decide(_)
+            | Command::OpenCase { .. }
+            | Command::Raise { .. } => Self::Operator,
+        }
     }
 }

@@ -21,6 +21,7 @@ use super::{
     restrictions::Standing,
 };
 use crate::domain::{
+    acts::Deed,
     containers::buckets::Keyed,
     types::{AccountId, Actor, HOME, Roles, StaffId},
 };
@@ -44,6 +45,13 @@ pub enum Holder {
 }
 
 impl Holder {
+    pub fn named_in(self, deed: Deed) -> Deed {
+        match self {
+            Self::Account(account) => deed.for_account(account),
+            Self::Staff(staff) => deed.for_staff(staff),
+        }
+    }
+
     pub fn cell(self, cells: Cells) -> CellId {
         match self {
             Self::Account(account) => cells.cell_of(kind::ACCOUNT, account.0),
@@ -270,4 +278,32 @@ pub enum LoginKind {
     Login,
     /// A password, factor, key or set of recovery codes was added or replaced, or a factor was removed.
     Credentials,
+}
+
+impl LoginAction {
+    /// `None` for the steps that only a login's holder takes.
+    pub(crate) fn deed(&self) -> Option<Deed> {
+        Some(match self {
+            Self::SetPassword { .. } => Deed::new("set_password"),
+            Self::SetProfile(_) => Deed::new("set_profile"),
+            Self::Disable => Deed::new("disable_login"),
+            Self::AddKey { .. } => Deed::new("add_key"),
+            Self::RemoveKey { id } => Deed::new("revoke_key").with(format!("key {id}")),
+            Self::EndSessions { .. } => Deed::new("end_sessions"),
+            Self::ClaimName(_)
+            | Self::Begin { .. }
+            | Self::Pause { .. }
+            | Self::Resume { .. }
+            | Self::Finish { .. }
+            | Self::KeepAlive { .. }
+            | Self::Touch { .. }
+            | Self::End { .. }
+            | Self::Enrol { .. }
+            | Self::AddFactor { .. }
+            | Self::RemoveFactor { .. }
+            | Self::SetRecoveryCodes(_)
+            | Self::Person(_)
+            | Self::Redeem { .. } => return None,
+        })
+    }
 }

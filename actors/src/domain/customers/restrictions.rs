@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use crate::domain::types::{Minor, Refusal};
+use super::{Customers, person::Gate};
+use crate::domain::types::{AccountId, Flow, Minor, Refusal};
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 /// How long withdrawals are held after a reset, or a login with a recovery code.
@@ -46,30 +47,24 @@ impl Standing {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Direction {
-    Deposit,
-    Withdrawal,
-}
-
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Restrictions {
     /// Known to every cell. The other fields are used only in the account's own.
     pub standing: Standing,
     pub held_until: Stamp,
     /// Sums by the hour, so a payment counts for 24 to 25 hours.
-    payments: Vec<(u64, Direction, Minor)>,
+    payments: Vec<(u64, Flow, Minor)>,
     /// Winnings that cannot be withdrawn yet, by the whole second at which they can.
     resting: Vec<(Stamp, Minor)>,
 }
 
 impl Restrictions {
-    pub fn check_payment(&self, now: Stamp, direction: Direction) -> Result<(), Refusal> {
+    pub fn check_payment(&self, now: Stamp, direction: Flow) -> Result<(), Refusal> {
         match (direction, self.standing) {
-            (Direction::Deposit, Standing::Closed) => Err(Refusal::AccountClosed),
-            (Direction::Withdrawal, Standing::Blocked) => Err(Refusal::AccountBlocked),
-            (Direction::Withdrawal, _) if now < self.held_until => Err(Refusal::WithdrawalHeld),
-            (Direction::Deposit | Direction::Withdrawal, _) => Ok(()),
+            (Flow::Deposit, Standing::Closed) => Err(Refusal::AccountClosed),
+            (Flow::Withdrawal, Standing::Blocked) => Err(Refusal::AccountBlocked),
+            (Flow::Withdrawal, _) if now < self.held_until => Err(Refusal::WithdrawalHeld),
+            (Flow::Deposit | Flow::Withdrawal, _) => Ok(()),
         }
     }
 
@@ -86,12 +81,12 @@ impl Restrictions {
         }
     }
 
-    pub fn paid_lately(&self, now: Stamp, direction: Direction) -> Minor {
+    pub fn paid_lately(&self, now: Stamp, direction: Flow) -> Minor {
         let counted = self.payments.iter().filter(|(hour, of, _)| *of == direction && is_recent(*hour, now));
         counted.map(|(.., amount)| *amount).sum()
     }
 
-    pub fn count_payment(&mut self, now: Stamp, direction: Direction, amount: Minor) {
+    pub fn count_payment(&mut self, now: Stamp, direction: Flow, amount: Minor) {
         self.payments.retain(|(hour, ..)| is_recent(*hour, now));
         match self.payments.iter_mut().find(|(hour, of, _)| (*hour, *of) == (now / HOUR_MS, direction)) {
             // No threshold is higher, and the sums cannot overflow.
@@ -103,4 +98,23 @@ impl Restrictions {
 
 pub(crate) fn is_recent(hour: u64, now: Stamp) -> bool {
     hour + 24 >= now / HOUR_MS
+}
+
+impl Customers {
+    pub(crate) fn standing(&self, account: AccountId) -> Standing {
+        self.restrictions.get(&account).map_or(Standing::Active, |restrictions| restrictions.standing)
+    }
+
+    pub(crate) fn held_until(&self, account: AccountId) -> Stamp {
+        self.restrictions.get(&account).map_or(0, |restrictions| restrictions.held_until)
+    }
+
+    pub(crate) fn check_payment(&self, now: Stamp, account: AccountId, direction: Flow) -> Result<(), Refusal> {
+        self.restrictions.get(&account).map_or(Ok(()), |restrictions| restrictions.check_payment(now, direction))?;
+        self.people.require(account, if direction == Flow::Deposit { Gate::Deposits } else { Gate::Withdrawals })
+    }
+
+    pub(crate) fn restrict(&mut self, account: AccountId) -> &mut Restrictions {
+        self.restrictions.get_or_default(account)
+    }
 }

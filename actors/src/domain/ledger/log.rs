@@ -4,6 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::Ledger;
+use crate::domain::types::Refusal;
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerLog {
     /// Set once the log is open.
@@ -21,5 +24,25 @@ pub struct SaltSecret(pub [u8; 32]);
 impl fmt::Debug for SaltSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("SaltSecret(..)")
+    }
+}
+
+impl Ledger {
+    pub fn log(&self) -> LedgerLog {
+        self.log
+    }
+
+    pub(crate) fn reopen_log(&mut self, epoch: u32) -> Result<(), Refusal> {
+        if epoch <= self.log.epoch {
+            return Err(Refusal::WrongState);
+        }
+        self.log = LedgerLog { epoch, is_restored: false, ..self.log };
+        Ok(())
+    }
+
+    /// Also marks a log that is not open, because it may have been opened after the backup's last entry.
+    pub(crate) fn recover_log(&mut self, latest: Option<&Self>) {
+        let epoch = latest.map_or(0, |ledger| ledger.log.epoch).max(self.log.epoch);
+        self.log = LedgerLog { epoch, is_restored: true, ..self.log };
     }
 }

@@ -14,7 +14,25 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, plain};
 
+use self::{
+    audit::{Audits, CrossIncome},
+    log::LedgerLog,
+};
 use crate::domain::types::{AccountId, MarketId, Minor, Provider, TicketId};
+
+/// A cell's ledger. Its totals are tracked twice so that they can be compared: from postings, and from the balances.
+#[derive(Clone, Debug, Default)]
+pub struct Ledger {
+    pub(crate) posted: Totals,
+    /// Without what the wallets and the sportsbook measure.
+    pub(crate) measured: Totals,
+    pub(crate) journal: Journal,
+    pub(crate) audits: Audits,
+    pub(crate) cross: CrossIncome,
+    pub(crate) log: LedgerLog,
+    /// The postings of the present turn, which the cell books at its end.
+    pub(crate) open: Vec<Posting>,
+}
 
 /// A ledger account. Balances are the exchange's liabilities: customers' money is positive, while debt and the external
 /// account are negative.
@@ -183,6 +201,22 @@ impl Journal {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.sealed).update(&self.open);
         hasher.finalize().into()
+    }
+}
+
+impl Ledger {
+    pub(crate) fn post(&mut self, debit: Account, credit: Account, amount: Minor) {
+        if amount != Minor::ZERO {
+            self.open.push(Posting::new(debit, credit, amount));
+        }
+    }
+
+    pub(crate) fn checkpoint(&self) -> Checkpoint {
+        self.journal.checkpoint()
+    }
+
+    pub(crate) fn postings(&self) -> u64 {
+        self.journal.postings()
     }
 }
 

@@ -308,7 +308,7 @@ impl Market {
         Some(self.accounts[self.account_number(account)? as usize].discount_bp)
     }
 
-    pub fn set_discount(&mut self, account: AccountId, discount_bp: u32) {
+    pub fn grant_discount(&mut self, account: AccountId, discount_bp: u32) {
         assert!(discount_bp <= BASIS_POINTS, "a discount is at most the whole");
         if let Some(number) = self.account_number(account) {
             self.accounts.at_mut(number as usize).discount_bp = discount_bp;

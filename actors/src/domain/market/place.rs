@@ -10,6 +10,7 @@ use super::{
     route::{Offers, Taker},
 };
 use crate::domain::{
+    ordering::instruction::Replacement,
     rules::Rules,
     trading::{book::OrderNo, ladder::Tick},
     types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Refusal, Side},
@@ -213,5 +214,12 @@ impl Market {
         out.touched.accounts.push(new.account);
         out.touched.orders.push(number);
         number
+    }
+}
+
+impl From<&Replacement> for ReplaceRequest {
+    fn from(replacement: &Replacement) -> Self {
+        let Replacement { account, order, price, ref reference, .. } = *replacement;
+        Self { account, order, price, reference: reference.clone(), index: 0 }
     }
 }

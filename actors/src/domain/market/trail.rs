@@ -23,6 +23,7 @@ pub(super) enum Node {
 
 /// The most that has moved from each node to each of its neighbours.
 type Links = BTreeMap<Node, BTreeMap<Node, Minor>>;
+
 pub(super) type Amounts = BTreeMap<AccountId, Minor>;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,15 +1,18 @@
 //! Matches: events whose markets one score settles, and the calls that act on all markets of any event.
 
 mod rule;
+mod state;
 mod waiting;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::state::Matches;
 pub use self::{
     rule::{Rule, RuleKind},
     waiting::{MOVE_DAYS_MAX, Wait, WaitingMatch},
 };
 use crate::domain::{
+    acts::Deed,
     listing::{
         catalogue::{Catalogue, MarketFlags},
         events::Event,
@@ -335,5 +338,42 @@ impl std::fmt::Display for Scoreboard {
         let parts = [("live", live), ("half-time", self.half_time), ("full time", self.full_time)];
         let known = parts.into_iter().filter_map(|(period, score)| Some(format!("{period} {}", score?)));
         f.write_str(&known.collect::<Vec<_>>().join(", "))
+    }
+}
+
+impl MatchCall {
+    pub(crate) fn deed(&self) -> Deed {
+        let (action, detail) = match &self.action {
+            MatchAction::Create(_) => ("put_match", String::new()),
+            MatchAction::Open => ("open_event", String::new()),
+            MatchAction::Suspend => ("suspend_event", String::new()),
+            MatchAction::TurnInPlay { bet_delay_s } => {
+                ("event_in_play", bet_delay_s.map(|seconds| format!(": bet delay {seconds} s")).unwrap_or_default())
+            }
+            MatchAction::Schedule { start, .. } => {
+                ("postpone_event", start.map(|start| format!(": start {start}")).unwrap_or_default())
+            }
+            MatchAction::Score { report, .. } => ("score", format!(": {report}")),
+            MatchAction::Void { .. } => ("void_event", String::new()),
+            MatchAction::Abandon { .. } => ("abandon", String::new()),
+            MatchAction::Rename { home, away, .. } => ("set_teams", format!(": {home} v {away}")),
+            MatchAction::Keep { .. } => ("keep_match", String::new()),
+            MatchAction::SetCommission { commission_bp, markets, .. } => {
+                let named = String::from_iter(markets.iter().map(|id| format!(", market {id}")));
+                ("set_commission", format!(": {}.{:02} %{named}", commission_bp / 100, commission_bp % 100))
+            }
+        };
+        Deed { reference: self.reference().cloned(), ..Deed::new(action) }.with(format!("event {}{detail}", self.event))
+    }
+}
+
+impl Match {
+    pub(crate) fn scored(&self, market: MarketId) -> Option<&Scored> {
+        self.markets.iter().find(|scored| scored.market == market)
+    }
+
+    /// Full time also ends the markets without a rule.
+    pub(super) fn decides(&self, market: MarketId, board: Scoreboard) -> bool {
+        self.scored(market).map_or(board.full_time.is_some(), |scored| scored.rule.is_decided(board))
     }
 }

@@ -9,15 +9,14 @@ use crate::domain::{
     acts::{Act, ActQuery},
     command::{AdminCommand, Approval, Decision},
     containers::paging::Paged,
-    corrections::{Aftermath, Corrected, Correction, CorrectionId},
+    corrections::{Aftermath, Corrected, Correction, CorrectionId, PayoutKey},
     customers::cases::{Case, CaseId, CaseQuery, Finding},
     lifecycle::{PendingResult, WrongResult},
     matches::{RuleKind, WaitingMatch},
     reads::corrections::Preview,
-    rules::Rules,
     sportsbook::{SpanLegs, VoidedTicket},
-    staff::{Allowance, Policy, Safeguards, ServiceKey, Staff, StaffView},
-    types::{AccountId, Actor, MarketId, Minor, Reference, Refusal, StaffId, TicketId},
+    staff::{Allowance, Policy, Safeguards, ServiceKey, StaffView},
+    types::{AccountId, Actor, MarketId, Minor, Reference, Refusal, StaffId},
     wallet::debts::Debt,
 };
 
@@ -93,13 +92,6 @@ pub enum AdminQuery {
     /// At this time.
     WaitingMatches(Stamp),
     NewRule(MarketId),
-}
-
-/// Orders a cell's payouts: its markets' accounts by their index, and then its tickets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PayoutKey {
-    Market(MarketId, u32),
-    Ticket(TicketId),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

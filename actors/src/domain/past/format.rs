@@ -4,7 +4,7 @@
 //! and changes through [`Command::Raise`](crate::domain::command::Command::Raise), which is proposed only after every node
 //! reports support for the new format. Until then a newer release encodes and behaves as the older one does.
 
-use crate::domain::rules::Rules;
+use crate::domain::{command::Message, corrections::CorrectionMessage, rules::Rules, sportsbook::BookMessage};
 
 /// The format of a new cell.
 pub const FIRST: u16 = stakehold_raft::host::formats::FIRST;
@@ -100,4 +100,26 @@ pub fn rules(format: u16) -> &'static Rules {
 /// The first format whose rules allow something, or else the newest.
 pub fn first_that(allows: impl Fn(&Rules) -> bool) -> u16 {
     (FIRST..NEWEST).find(|format| allows(rules(*format))).unwrap_or(NEWEST)
+}
+
+/// The error message for a format that this node does not support.
+pub(crate) fn too_new(format: u16, max_format: u16) -> String {
+    format!(
+        "this cell has format {format}, and this node knows formats up to {max_format}: run the newer program here, \
+         or take `format` out of its configuration"
+    )
+}
+
+/// The format to which a message raises its receiver. The sender has it, so every node knows it.
+pub(crate) fn of_message(message: &Message) -> Option<u16> {
+    match message {
+        Message::Oversight(_) => Some(STAFF_SAFEGUARDS),
+        Message::Sportsbook(message) if matches!(**message, BookMessage::Ask { .. } | BookMessage::OutcomeWith(..)) => {
+            Some(BOOK_SAFEGUARDS)
+        }
+        Message::Correction(message) if matches!(**message, CorrectionMessage::VoidLegs { .. }) => {
+            Some(EXACT_CORRECTIONS)
+        }
+        _ => None,
+    }
 }

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Flow;
 use crate::domain::types::{
-    Minor, Provider,
+    Flow, Minor, Provider,
     decimals::Currency,
     validation::{self, InvalidField},
 };

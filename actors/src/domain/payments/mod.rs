@@ -12,9 +12,18 @@
 //! | Withdrawal | requested → sending → paid or failed; paid → returned | wallet → payout → provider |
 //! | Withdrawal that staff pay | requested ⇄ sending → paid; requested → failed | wallet → payout → external |
 
+mod by_staff;
+mod commands;
 mod facts;
+mod instant;
+mod limits;
+mod lost;
+mod lost_withdrawals;
 mod payment;
+mod postings;
 mod state;
+mod unplayed;
+mod views;
 
 use std::{fmt, str::FromStr};
 
@@ -29,7 +38,11 @@ pub(crate) use self::{
     payment::{Holder, Payment},
     state::{Mark, Payments},
 };
-use crate::domain::types::{AccountId, Actor, Minor, Provider, Reference, decimals::Currency};
+use crate::domain::{
+    acts::Deed,
+    customers,
+    types::{AccountId, Actor, Flow, Minor, Provider, Reference, decimals::Currency},
+};
 
 /// An unpaid deposit is cancelled at the provider after this time.
 pub(crate) const DEPOSIT_OPEN_MS: u64 = 3_600_000;
@@ -44,13 +57,6 @@ pub(crate) const UNPAID_BY_STAFF_MAX: usize = 1_000;
 /// The provider's id of a withdrawal that staff pay. No provider's id has a space. A further [`Provider`] would make
 /// the list of payments unreadable for older clients.
 const BY_STAFF: &str = "by staff";
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum Flow {
-    Deposit,
-    Withdrawal,
-}
 
 /// A payment's name at the provider, and its idempotency key there. The account leads to the cell, and the random part
 /// keeps a restored exchange from using an id again.
@@ -218,4 +224,43 @@ pub enum PaymentKind {
     PayoutReturn,
     /// A refund has failed, and its money is back in the wallet.
     RefundReversal,
+}
+
+impl PaymentCommand {
+    /// `None` for what the provider causes.
+    pub(crate) fn deed(&self) -> Option<Deed> {
+        let deed = match self {
+            Self::BeginWith(call, Handling { is_instant: true, .. }) => {
+                Deed { amount: Some(call.amount), ..Deed::new("withdraw").under(&call.reference) }
+            }
+            Self::Begin(call) | Self::BeginWith(call, _) => {
+                let action = if call.flow == Flow::Deposit { "begin_deposit" } else { "request_withdrawal" };
+                Deed { amount: Some(call.amount), ..Deed::new(action).under(&call.reference) }
+            }
+            Self::Review { payment, approves, .. } => {
+                let action = if *approves { "approve_withdrawal" } else { "reject_withdrawal" };
+                Deed::new(action).with(format!("payment {payment}"))
+            }
+            Self::ByStaff { payment, step, .. } => {
+                let action = match step {
+                    StaffStep::Claim(_) => "claim_withdrawal",
+                    StaffStep::Release => "release_withdrawal",
+                    StaffStep::MarkPaid => "mark_withdrawal_paid",
+                };
+                Deed::new(action).with(format!("payment {payment}"))
+            }
+            Self::Send(_)
+            | Self::Revise { .. }
+            | Self::Observe(..)
+            | Self::Adopt(..)
+            | Self::Abandon(_)
+            | Self::Missing(_) => return None,
+        };
+        Some(deed.for_account(self.account()))
+    }
+}
+
+/// What the rules for payments need from their cell.
+pub(crate) trait Host: customers::Host {
+    fn record_payment(&mut self, account: AccountId, kind: PaymentKind, amount: Minor, reference: Reference);
 }

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    BY_STAFF, DEPOSIT_OPEN_MS, DISPUTES_MAX, Facts, Flow, NewPayment, Observation, PaymentId, PaymentKey,
-    PaymentNumber, REPEAT_MS,
+    BY_STAFF, DEPOSIT_OPEN_MS, DISPUTES_MAX, Facts, NewPayment, Observation, PaymentId, PaymentKey, PaymentNumber,
+    REPEAT_MS,
 };
-use crate::domain::types::{Minor, Provider, Reference, decimals::Currency};
+use crate::domain::types::{Flow, Minor, Provider, Reference, decimals::Currency};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]

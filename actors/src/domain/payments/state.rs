@@ -1,6 +1,10 @@
 //! A cell's payments, their indexes, and their encoding in a snapshot.
 
-use std::{collections::BTreeSet, iter, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter,
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{
@@ -13,6 +17,7 @@ use super::{Facts, NewPayment, Payment, PaymentId, PaymentKey, PaymentNumber, Pa
 use crate::domain::{
     containers::{
         buckets::{Buckets, Keyed},
+        encoding::take,
         paging::Paged,
     },
     rules::Rules,
@@ -38,13 +43,19 @@ pub(crate) enum Mark {
 
 /// Payments are kept for good, since a dispute can come months later.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Payments {
+pub struct Payments {
     all: Buckets<PaymentNumber, Payment>,
     /// The balance of each provider's ledger account.
     balances: [i128; Provider::ALL.len()],
-    pub marks: Buckets<PaymentNumber, Mark>,
+    pub(super) marks: Buckets<PaymentNumber, Mark>,
     /// The money that came through a provider, and was neither bet nor paid out. Never zero.
     unplayed: Buckets<AccountId, Minor>,
+    /// Who requested each unfinished withdrawal, unless the customer did.
+    pub(crate) requesters: Arc<BTreeMap<PaymentNumber, Actor>>,
+    /// Whether a customer has made an instant withdrawal.
+    pub(crate) has_unpaid_withdrawals: bool,
+    /// The withdrawals that a restore has lost, until each is booked again or dismissed.
+    pub(crate) lost_withdrawals: Arc<BTreeMap<AccountId, Vec<(Reference, Minor)>>>,
     /// Oldest first. This and the next are derived, and not stored.
     by_account: Buckets<AccountId, Vec<PaymentNumber>>,
     unfinished: Arc<BTreeSet<PaymentNumber>>,
@@ -56,31 +67,31 @@ fn nth(cell: CellId, n: u64) -> PaymentNumber {
 }
 
 impl Payments {
-    pub fn get(&self, number: PaymentNumber) -> Option<&Payment> {
+    pub(crate) fn get(&self, number: PaymentNumber) -> Option<&Payment> {
         self.all.get(&number)
     }
 
-    pub fn by_id(&self, id: PaymentId) -> Option<&Payment> {
+    pub(crate) fn by_id(&self, id: PaymentId) -> Option<&Payment> {
         self.of_account(id.account).find(|payment| payment.call.id == id)
     }
 
     /// Newest first.
-    pub fn of_account(&self, account: AccountId) -> impl Iterator<Item = &Payment> {
+    pub(crate) fn of_account(&self, account: AccountId) -> impl Iterator<Item = &Payment> {
         self.by_account.get(&account).into_iter().flatten().rev().filter_map(|number| self.get(*number))
     }
 
     /// Oldest first.
-    pub fn all(&self) -> impl Iterator<Item = &Payment> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Payment> {
         self.all.after(None).map(|(_, payment)| payment)
     }
 
     /// Oldest first.
-    pub fn unfinished(&self) -> impl DoubleEndedIterator<Item = &Payment> {
+    pub(crate) fn unfinished(&self) -> impl DoubleEndedIterator<Item = &Payment> {
         self.unfinished.iter().filter_map(|number| self.get(*number))
     }
 
     /// The cell's next payment, which is not stored yet.
-    pub fn draft(&self, now: Stamp, cell: CellId, call: NewPayment) -> Payment {
+    pub(crate) fn draft(&self, now: Stamp, cell: CellId, call: NewPayment) -> Payment {
         Payment {
             number: nth(cell, self.all.count() + 1),
             call,
@@ -94,7 +105,7 @@ impl Payments {
         }
     }
 
-    pub fn store(&mut self, payment: Payment) {
+    pub(crate) fn store(&mut self, payment: Payment) {
         let (number, account) = (payment.number, payment.call.id.account);
         match (payment.status().is_unfinished(), self.unfinished.contains(&number)) {
             (true, false) => drop(Arc::make_mut(&mut self.unfinished).insert(number)),
@@ -109,19 +120,19 @@ impl Payments {
         }
     }
 
-    pub fn balance(&self, provider: Provider) -> i128 {
+    pub(crate) fn balance(&self, provider: Provider) -> i128 {
         self.balances[provider as usize]
     }
 
-    pub fn add_to_balance(&mut self, provider: Provider, amount: Minor) {
+    pub(crate) fn add_to_balance(&mut self, provider: Provider, amount: Minor) {
         self.balances[provider as usize] += i128::from(amount.0);
     }
 
-    pub fn unplayed(&self, account: AccountId) -> Minor {
+    pub(crate) fn unplayed(&self, account: AccountId) -> Minor {
         self.unplayed.get(&account).copied().unwrap_or_default()
     }
 
-    pub fn set_unplayed(&mut self, account: AccountId, amount: Minor) {
+    pub(crate) fn set_unplayed(&mut self, account: AccountId, amount: Minor) {
         if amount.is_positive() {
             self.unplayed.insert(account, amount);
         } else if self.unplayed.get(&account).is_some() {
@@ -130,7 +141,7 @@ impl Payments {
     }
 
     /// Newest first.
-    pub fn find(&self, cell: CellId, query: &PaymentQuery) -> Paged<PaymentView, PaymentKey> {
+    pub(crate) fn find(&self, cell: CellId, query: &PaymentQuery) -> Paged<PaymentView, PaymentKey> {
         let candidates: Box<dyn Iterator<Item = &Payment>> = match (query.account, query.status) {
             (Some(account), _) => Box::new(self.of_account(account)),
             (None, Some(status)) if status.is_unfinished() => Box::new(self.unfinished().rev()),
@@ -158,25 +169,23 @@ impl Payments {
         low
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.all.count() == 0
     }
 
-    pub fn chunks(&self, rules: &Rules) -> impl Iterator<Item = Vec<u8>> + Send {
+    pub(crate) fn chunks(&self, rules: &Rules) -> impl Iterator<Item = Vec<u8>> + Send {
         let later = (rules.payment_safeguards).then(|| self.marks.chunks().chain(self.unplayed.chunks()));
         iter::once(plain::write(&self.balances, Vec::new())).chain(self.all.chunks()).chain(later.into_iter().flatten())
     }
 
-    pub fn read(bytes: &mut &[u8], rules: &Rules) -> Result<Self, ReadError> {
-        let (balances, rest) = postcard::take_from_bytes(bytes)?;
-        *bytes = rest;
-        let mut payments = Self { balances, ..Self::default() };
+    pub(crate) fn read(&mut self, bytes: &mut &[u8], rules: &Rules) -> Result<(), ReadError> {
+        self.balances = take(bytes)?;
         let stored = Buckets::<PaymentNumber, Payment>::read(bytes)?;
-        stored.after(None).for_each(|(_, payment)| payments.store(payment.clone()));
+        stored.after(None).for_each(|(_, payment)| self.store(payment.clone()));
         if rules.payment_safeguards {
-            (payments.marks, payments.unplayed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
+            (self.marks, self.unplayed) = (Buckets::read(bytes)?, Buckets::read(bytes)?);
         }
-        Ok(payments)
+        Ok(())
     }
 }
 

@@ -62,3 +62,7 @@ pub struct Hedge {
     pub stake: Minor,
     pub counterparties: BTreeSet<AccountId>,
 }
+/// The entries in a list of corrections or debts.
+pub const LISTED_MAX: usize = 200;
+/// The accounts, the tickets and the hedges that a preview lists.
+pub const PREVIEWED_MAX: usize = 1_000;

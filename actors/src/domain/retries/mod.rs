@@ -4,3 +4,4 @@ mod list;
 pub mod references;
 pub mod refusals;
 pub mod sorter;
+pub(crate) mod verdicts;

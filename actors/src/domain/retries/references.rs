@@ -22,7 +22,6 @@ use crate::domain::{
         index::{Hashed, Index},
     },
     ordering::{
-        batch::Amended,
         cash_out::CashedOut,
         instruction::{Action, Instruction},
     },

@@ -1,30 +1,43 @@
 //! The sportsbook: fixed-odds tickets against the house (`docs/sportsbook.md`).
 //!
 //! A [`Ticket`] lives in its account's cell, and its money never leaves that cell. Only [reservations and
-//! results](BookMessage) travel between cells.
+//! results](BookMessage) travel between cells. `commands` hands each of them to its rule.
 //!
-//! - `ticket`: the request, and the ticket with its legs.
-//! - `returns`: stakes, returns and Rule 4.
-//! - `offer`: what the operator sets for the house and for a market.
-//! - `board`: what an offer quotes, by `sure_profit` and `each_way`.
-//! - `match_prices`: what the prices of a match's markets pay by each score.
-//! - `protocol`: commands and messages.
-//! - `tickets`, `booking`, `filed`: the state of an account's cell. `listing`: that of a market's cell.
+//! | Subject | Types and arithmetic | Rules |
+//! |---|---|---|
+//! | A new ticket | `ticket`, `booking` | `placing`, `reserving`, `stages` |
+//! | An accepted ticket | `tickets`, `returns`, `filed` | `settling`, `amending`, `money` |
+//! | A market's offer | `offer`, `listing`, `board`, `each_way`, `sure_profit` | `offering`, `legs`, `stakes` |
+//! | The prices of a match | `match_prices`, `line_prices` | `conflicts` |
 
-pub(super) mod board;
-pub(super) mod booking;
+mod amending;
+mod board;
+mod booking;
+mod commands;
+mod conflicts;
 mod each_way;
 mod filed;
+mod legs;
 mod line_prices;
-pub(super) mod listing;
-pub(super) mod match_prices;
+mod listing;
+mod match_prices;
+mod money;
 mod offer;
+mod offering;
+mod placing;
 mod protocol;
+mod reserving;
 mod returns;
-pub(super) mod state;
+mod settling;
+mod stages;
+mod stakes;
+mod state;
 mod sure_profit;
 mod ticket;
-pub(super) mod tickets;
+mod tickets;
+mod views;
+
+use stakehold_raft::CellId;
 
 pub use self::{
     board::Withheld,
@@ -44,3 +57,24 @@ pub use self::{
         LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketRequest, TicketStatus,
     },
 };
+pub(crate) use self::{state::Sportsbook, tickets::LiveTicket};
+use crate::domain::{
+    base::Turn,
+    types::{MarketId, Minor, TicketId},
+};
+
+/// What the sportsbook needs from its cell.
+pub(crate) trait Host: Turn {
+    /// Whether the stream to that cell is full.
+    fn congested(&self, to: CellId) -> bool;
+
+    /// Such a ticket must not become final, although its markets in other cells can.
+    fn awaits_amendment(&self, id: TicketId) -> bool;
+
+    fn record_ticket(&mut self, ticket: Ticket);
+
+    fn send_to_book(&mut self, to: CellId, message: BookMessage);
+
+    /// Tells a market's cell that accepted tickets with this total stake depend on it.
+    fn send_stake(&mut self, to: CellId, market: MarketId, stake: Minor);
+}

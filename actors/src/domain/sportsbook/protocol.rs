@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::{EachWay, FeedOdds, HouseTerms, Offer, RunnerRisk, TicketRequest};
+use super::{EachWay, FeedOdds, HouseTerms, OddsSource, Offer, RunnerRisk, TicketRequest};
 use crate::domain::{
+    acts::Deed,
     ordering::batch::BatchRefusal,
     reads::{
         corrections::Impact,
         outcome::{Outcome, Race},
     },
-    types::{AccountId, EventId, MarketId, Minor, Reference, Refusal, RunnerId, TicketId},
+    types::{AccountId, EventId, MarketId, Minor, Reference, Refusal, RunnerId, TicketId, decimals::Decimals},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,4 +176,41 @@ pub struct VoidedTicket {
     pub ticket: TicketId,
     pub stake: Minor,
     pub impact: Impact,
+}
+
+impl BookCommand {
+    pub(crate) fn deed(&self, money: fn(&Minor) -> String, is_detailed: bool) -> Option<Deed> {
+        let on = |action, market: &MarketId| Deed { market: Some(*market), ..Deed::new(action) };
+        Some(match self {
+            Self::Place(_) | Self::Hold(_) | Self::Confirm(_) => return None,
+            Self::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => {
+                let [bankroll, min_stake, max_return] = [bankroll, min_stake, max_return].map(money);
+                Deed::new("set_sportsbook")
+                    .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}"))
+            }
+            Self::SetOffer { market, offer: None } => on("end_offer", market),
+            Self::SetOffer { market, offer: Some(offer) } => {
+                let source = match &offer.source {
+                    OddsSource::Feed => "a feed".into(),
+                    OddsSource::Derived(derived) if is_detailed => {
+                        format!("the book, up to {}", describe_prices(&derived.ceilings))
+                    }
+                    OddsSource::Derived(_) => "the book".into(),
+                };
+                let (singles, multiples) = (money(&offer.singles_limit), money(&offer.multiples_limit));
+                on("set_offer", market).with(format!("odds from {source}, limits {singles} and {multiples}"))
+            }
+            Self::SetOdds { market, odds } => on("set_odds", market).with(describe_prices(&odds.prices)),
+            Self::SetMatchOdds { event, odds } => {
+                let markets =
+                    odds.iter().map(|(market, odds)| format!("; market {market}, {}", describe_prices(&odds.prices)));
+                Deed::new("set_match_odds").with(format!("event {event}{}", String::from_iter(markets)))
+            }
+        })
+    }
+}
+
+fn describe_prices(prices: &[(RunnerId, u32)]) -> String {
+    Vec::from_iter(prices.iter().map(|(runner, price)| format!("{runner}: {}", Decimals::TWO.format(*price))))
+        .join(", ")
 }

@@ -1,25 +1,31 @@
 //! A cell's sportsbook state, and its encoding in a snapshot.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_raft::plain::{self, ReadError};
 
-use super::{HouseTerms, HouseTotals, listing::Listing, tickets::Tickets};
+use super::{HouseTerms, HouseTotals, LiveTicket, Ticket, listing::Listing, tickets::Tickets};
 use crate::domain::{
     containers::buckets::{Buckets, Keyed},
     rules::Rules,
-    types::MarketId,
+    types::{MarketId, Minor},
+    wallet::Wallets,
 };
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Sportsbook {
-    pub house: House,
-    pub tickets: Tickets,
+pub struct Sportsbook {
+    pub(crate) house: House,
+    pub(crate) tickets: Tickets,
     /// Only this cell's markets.
-    pub listings: Buckets<MarketId, Listing>,
+    pub(crate) listings: Buckets<MarketId, Listing>,
     /// The part of [`HouseTotals::risk`] that is from multiples. Derived, and not stored.
-    pub multiples_risk: i128,
+    pub(crate) multiples_risk: i128,
+    /// The stakes of all accepted tickets that depend on each market, until it is final.
+    pub(crate) ticket_stakes: Arc<BTreeMap<MarketId, Minor>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,12 +41,12 @@ pub(crate) struct House {
 }
 
 impl Sportsbook {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.house == House::default() && self.listings.count() == 0
     }
 
     /// The format's additions follow the maps, whose values have a fixed encoding.
-    pub fn chunks(&self, rules: &Rules) -> impl Iterator<Item = Vec<u8>> + Send {
+    pub(crate) fn chunks(&self, rules: &Rules) -> impl Iterator<Item = Vec<u8>> + Send {
         let Tickets { live, holders, watches } = &self.tickets;
         let house = std::iter::once_with(|| plain::write(&self.house, Vec::new()));
         let additions = std::iter::once_with(|| {
@@ -53,7 +59,7 @@ impl Sportsbook {
         house.chain(maps).chain(additions.take(usize::from(rules.book_safeguards)))
     }
 
-    pub fn read(bytes: &mut &[u8], rules: &Rules) -> Result<Self, ReadError> {
+    pub(crate) fn read(bytes: &mut &[u8], rules: &Rules) -> Result<Self, ReadError> {
         let house;
         (house, *bytes) = postcard::take_from_bytes(bytes)?;
         let mut tickets =
@@ -67,7 +73,7 @@ impl Sportsbook {
         }
         let at_risk = tickets.live.iter().filter(|(_, live)| live.is_at_risk);
         let multiples_risk = at_risk.map(|(_, live)| i128::from(live.multiples_risk().0)).sum();
-        Ok(Self { house, tickets, listings, multiples_risk })
+        Ok(Self { house, tickets, listings, multiples_risk, ticket_stakes: Arc::default() })
     }
 }
 
@@ -89,4 +95,25 @@ fn read_parts<K: Keyed, V: Clone, P: DeserializeOwned>(
         (*part(map.get_mut(&key).expect("it was listed")), *bytes) = postcard::take_from_bytes(bytes)?;
     }
     Ok(())
+}
+
+impl Sportsbook {
+    /// Adds a ticket's stake and risk to the totals, or with -1 takes them off.
+    pub(super) fn count(&mut self, live: &LiveTicket, sign: i128) {
+        self.house.totals.stakes += sign * i128::from(live.ticket.stake.0);
+        self.house.totals.risk += sign * i128::from(live.ticket.risk().0);
+        self.multiples_risk += sign * i128::from(live.multiples_risk().0);
+    }
+
+    /// The tickets that hold their stake.
+    pub(crate) fn at_risk(&self) -> impl Iterator<Item = &Ticket> {
+        self.tickets.live.iter().filter(|(_, live)| live.is_at_risk).map(|(_, live)| &live.ticket)
+    }
+
+    /// Restores [`Wallet::in_tickets`], which a snapshot does not store.
+    pub(crate) fn count_stakes(&self, wallets: &mut Wallets) {
+        for ticket in self.at_risk() {
+            wallets.change(ticket.account, |wallet| wallet.in_tickets += ticket.stake);
+        }
+    }
 }

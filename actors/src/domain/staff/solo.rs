@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use crate::domain::{
-    customers::restrictions::{Direction, HOUR_MS, is_recent},
-    types::{MarketId, Minor, StaffId},
+    customers::restrictions::{HOUR_MS, is_recent},
+    types::{Flow, MarketId, Minor, StaffId},
 };
 
 /// The sum, up to a bound that is far above any threshold, and low enough to be added to a day's totals.
@@ -16,7 +16,7 @@ pub(crate) fn add_capped(sum: Minor, more: Minor) -> Minor {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Movement {
-    Payment(Direction),
+    Payment(Flow),
     /// Several acts on one market put the same money at stake, so only the largest counts.
     Market(MarketId),
 }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::CellId;
 
 use super::AccountId;
-use crate::domain::staff::Staff;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

@@ -63,3 +63,10 @@ impl Provider {
         }
     }
 }
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Flow {
+    Deposit,
+    Withdrawal,
+}

@@ -19,7 +19,7 @@ use smol_str::SmolStr;
 use self::decimals::Decimals;
 pub use self::{
     actors::{Actor, HOME, Role, Roles, SERVICE_KEYS_MAX, StaffId},
-    ids::{ApprovalId, Provider, TicketId},
+    ids::{ApprovalId, Flow, Provider, TicketId},
     markets::{
         MarketDefinition, MarketResult, MarketStatus, RUNNER_ID_MAX, RUNNERS_MAX, RunnerDefinition, Score, WinFraction,
     },

@@ -11,6 +11,7 @@ use stakehold_raft::{machine::Stamp, plain::ReadError};
 
 use self::{
     statement::{Line, LineKind, Page, Statement},
+    transfers::{CreditKind, CreditLine, Payout},
     views::{AccountSummary, AccountView},
 };
 use crate::domain::{
@@ -131,6 +132,7 @@ impl Wallet {
 
     /// Adds money, repaying debt first.
     pub fn credit(&mut self, amount: Minor) -> Split {
+        assert!(!amount.is_negative(), "a credit of {amount} is negative");
         let owed = self.owed.min(amount);
         let split = Split { available: amount - owed, owed };
         self.owed -= split.owed;
@@ -140,6 +142,7 @@ impl Wallet {
 
     /// Debits unconditionally. Any shortfall becomes debt.
     pub fn collect(&mut self, amount: Minor) -> Split {
+        assert!(!amount.is_negative(), "a collection of {amount} is negative");
         let available = self.available.min(amount);
         let split = Split { available, owed: amount - available };
         self.available -= split.available;
@@ -152,6 +155,7 @@ impl Wallet {
     /// # Errors
     /// `INSUFFICIENT_FUNDS` if it is too low. The wallet is then unchanged.
     pub fn take(&mut self, amount: Minor) -> Result<(), Refusal> {
+        assert!(!amount.is_negative(), "a debit of {amount} is negative");
         if self.available < amount {
             return Err(Refusal::InsufficientFunds);
         }
@@ -240,6 +244,10 @@ pub struct Wallets {
     with_new_lines: Vec<AccountId>,
     /// The amounts by which debts have fallen. Drained likewise.
     repayments: Vec<(AccountId, Minor)>,
+    /// The payments for results. Drained likewise.
+    payouts: Vec<Payout>,
+    /// Locations of each account's archived statement lines, oldest first.
+    pub(crate) filed: Buckets<AccountId, Vec<Tree>>,
 }
 
 impl Wallets {
@@ -306,6 +314,16 @@ impl Wallets {
         self.with_new_lines.pop()
     }
 
+    pub(crate) fn report(&mut self, payout: Payout) {
+        if !matches!(payout, Payout::Credit(CreditLine { kind: CreditKind::Release | CreditKind::Return, .. })) {
+            self.payouts.push(payout);
+        }
+    }
+
+    pub(crate) fn take_payouts(&mut self) -> Vec<Payout> {
+        std::mem::take(&mut self.payouts)
+    }
+
     pub(crate) fn pop_repayment(&mut self) -> Option<(AccountId, Minor)> {
         self.repayments.pop()
     }
@@ -351,6 +369,20 @@ impl Wallets {
         let owed = wallets.iter().map(|(_, wallet)| i128::from(wallet.owed.0)).sum();
         Ok(Self { wallets, available, owed, ..Self::default() })
     }
+
+    /// After a restore, no account has a higher cap than in the `latest` known state.
+    pub(crate) fn recover_caps(&mut self, latest: &Self) {
+        for account in Vec::from_iter(self.iter().map(|(account, _)| account)) {
+            if let Some(cap) = latest.get(account).and_then(|wallet| wallet.cap) {
+                self.change(account, |wallet| wallet.cap = Some(wallet.cap.map_or(cap, |own| own.min(cap))));
+            }
+        }
+    }
+}
+
+/// Validates the amount of a deposit or withdrawal.
+pub(crate) fn check_amount(amount: Minor) -> Result<(), Refusal> {
+    if amount.is_positive() && amount <= Minor::MAX_AMOUNT { Ok(()) } else { Err(Refusal::InvalidAmount) }
 }
 
 #[cfg(test)]

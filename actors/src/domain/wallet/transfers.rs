@@ -1,11 +1,9 @@
 //! The money that a market pays to a wallet, or collects from it.
 
 use serde::{Deserialize, Serialize};
+use stakehold_raft::limit;
 
-use crate::domain::{
-    corrections::Correction,
-    types::{AccountId, Minor},
-};
+use crate::domain::types::{AccountId, Minor};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreditLine {
@@ -50,4 +48,17 @@ impl CollectKind {
     pub(crate) fn is_margin(self) -> bool {
         matches!(self, Self::NonRunner | Self::AwaitedMargin)
     }
+}
+
+/// A payment that an account's limits and its deposits must follow.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Payout {
+    Credit(CreditLine),
+    /// Winnings that a correction has collected.
+    TakenBack(AccountId, Minor),
+}
+
+/// Maximum number of lines per message.
+pub(crate) fn max_lines() -> usize {
+    limit!(1_024, miniature = 2)
 }

@@ -25,7 +25,7 @@ use super::{
 };
 use crate::{
     api::{ApiError, Details, Response},
-    domain::{cell::Cell, command::Command, ledger::audit::AuditPart, sportsbook::HouseTotals},
+    domain::{command::Command, ledger::audit::AuditPart, sportsbook::HouseTotals},
 };
 
 /// Audits begin in this cell, so it knows every audit number in use.
@@ -96,7 +96,7 @@ impl Auditor {
         *self.next() = None;
         let replica = self.led_replica(FIRST)?;
         replica.read_barrier().await?;
-        let number = next_number(replica.read(Cell::last_audit));
+        let number = next_number(replica.read(|cell| cell.ledger().last_audit()));
         replica.propose(Command::Marker { audit: number }).await?;
         let audit = self.collect(number, self.router.now_ms() + TIMEOUT_MAX_MS).await;
         // Not `Unavailable`, which would make the caller doubt this cell's leader for another cell's outage.
@@ -140,7 +140,7 @@ impl Auditor {
     /// Whether newer audits evicted this one while this node was paused or partitioned. Waiting on would block the
     /// next.
     fn is_overtaken(&self, audit: u64) -> bool {
-        self.replicas.get(FIRST).is_some_and(|replica| replica.read(|cell| cell.has_forgotten_audit(audit)))
+        self.replicas.get(FIRST).is_some_and(|replica| replica.read(|cell| cell.ledger().has_forgotten_audit(audit)))
     }
 
     async fn request_at(
@@ -189,12 +189,16 @@ impl Auditor {
 
     pub fn serve_part(&self, cell: CellId, audit: u64) -> Result<PeerResponse, Failure> {
         let replica = self.led_replica(cell)?;
-        Ok(match replica.read(|cell| (cell.audit(audit), cell.cross_income_at(audit), cell.house_totals_at(audit))) {
-            (Some(part), cross, house) if cross != 0 || house != HouseTotals::default() => {
-                PeerResponse::AuditWith(part, cross, house)
-            }
-            (part, ..) => PeerResponse::Audit(part),
-        })
+        Ok(
+            match replica.read(|cell| {
+                (cell.audit(audit), cell.ledger().cross_income_at(audit), cell.sportsbook().house_totals_at(audit))
+            }) {
+                (Some(part), cross, house) if cross != 0 || house != HouseTotals::default() => {
+                    PeerResponse::AuditWith(part, cross, house)
+                }
+                (part, ..) => PeerResponse::Audit(part),
+            },
+        )
     }
 }
 

@@ -157,7 +157,7 @@ impl MarketFeed {
         let (book, definition) = match &self.source {
             Source::Local(feed) => {
                 let book = self.local_book(&feed.replica, good_until).await?;
-                (book, feed.replica.read(|cell| cell.market_state(self.market)))
+                (book, feed.replica.read(|cell| cell.markets().market_state(self.market)))
             }
             Source::Relayed(relay) => {
                 relay.started().await?;

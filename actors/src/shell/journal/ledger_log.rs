@@ -47,7 +47,7 @@ impl LogAccess<'_> {
         let peers = voters.copied().filter(|node| *node != host.node()).collect();
         let trims_journal = self.0.router.settings.rules().ok().map(|rules| rules.journal_keep_ms.is_some());
         Some(replica.read(|cell| LogReplica {
-            log: cell.ledger_log(),
+            log: cell.ledger().log(),
             end: cell.journal().map(|journal| journal.end()),
             has_whole_journal: cell.has_whole_journal(),
             trims_journal,

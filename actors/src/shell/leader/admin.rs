@@ -128,7 +128,7 @@ impl Direct for AdminRequest {
             Verdict::Case(case) => Ok(AdminOutcome::Cases(vec![*case])),
             verdict => verdicts::plain(verdict).map(|_| match self {
                 Self::Change { command, .. } if let AdminCommand::Claim(claim) = **command => AdminOutcome::Allowance(
-                    leader.replica.read(|cell| cell.allowance_for(leaders.router.now_ms(), claim)),
+                    leader.replica.read(|cell| cell.staff().allowance_for(leaders.router.now_ms(), claim)),
                 ),
                 _ => AdminOutcome::Done,
             }),

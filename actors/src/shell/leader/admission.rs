@@ -22,11 +22,7 @@ use tokio::sync::{Mutex, Notify};
 use super::{MostlyOne, resting::DelayShare};
 use crate::{
     api::ApiError,
-    domain::{
-        command::Command,
-        customers::login::{Asker, LoginAction},
-        sportsbook::BookCommand,
-    },
+    domain::command::Priority,
     shell::{failure::BUSY, limits::Limits},
 };
 
@@ -35,88 +31,6 @@ const DELAYED_PER_CALL: usize = 8;
 /// How long a funding may queue, and how long an order without any effect so far retries after its bet delay. The order
 /// holds capacity in its market's cell meanwhile, which a stalled wallet cell must not exhaust.
 pub const FUNDING_WAIT_MAX: Duration = Duration::from_secs(1);
-
-/// Decides how much of the capacity a call may use.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Priority {
-    /// Any client can cause these, so they are shed first.
-    Login,
-    NewOrder,
-    /// Holds capacity here for one commit, while its order holds capacity in the market's cell.
-    Funding,
-    Other,
-    /// Operator commands, such as a suspension. They have a reserve of their own.
-    Operator,
-}
-
-impl Priority {
-    pub fn of(command: &Command) -> Self {
-        match command {
-            Command::Execute { .. } => Self::NewOrder,
-            Command::Fund(_) => Self::Funding,
-            Command::Login(login) => match (&login.asker, &login.action) {
-                (Asker::Admin { .. }, _) => Self::Operator,
-                // Shedding `Finish` would leave a correct password counted as a failure. The others revoke something.
-                (
-                    _,
-                    LoginAction::Pause { .. }
-                    | LoginAction::Finish { .. }
-                    | LoginAction::End { .. }
-                    | LoginAction::EndSessions { .. }
-                    | LoginAction::RemoveKey { .. },
-                ) => Self::Other,
-                (Asker::Node | Asker::Token | Asker::Session(_), _) => Self::Login,
-            },
-            Command::By(_) | Command::Resting { .. } | Command::Tested { .. } => Self::of(command.bare()),
-            Command::Sportsbook(command) => match **command {
-                BookCommand::Place(_) | BookCommand::Hold(_) => Self::NewOrder,
-                BookCommand::Confirm(_) => Self::Other,
-                BookCommand::SetTerms(_)
-                | BookCommand::SetOffer { .. }
-                | BookCommand::SetOdds { .. }
-                | BookCommand::SetMatchOdds { .. } => Self::Operator,
-            },
-            Command::Withdraw { .. }
-            | Command::Payment(_)
-            | Command::Heartbeat { .. }
-            | Command::RenewHeartbeat { .. }
-            | Command::Amend(_)
-            | Command::CancelEverywhere { .. }
-            | Command::Cancel { .. }
-            | Command::CancelAll { .. }
-            | Command::Protect { .. }
-            | Command::SetPersistence { .. } => Self::Other,
-            Command::CreateAccount { .. }
-            | Command::Deposit { .. }
-            | Command::SetCap { .. }
-            | Command::SetDiscount { .. }
-            | Command::CreateMarket { .. }
-            | Command::CreateMarketWith { .. }
-            | Command::CreateFirmMarket { .. }
-            | Command::SetDelayRules { .. }
-            | Command::Match { .. }
-            | Command::PutEvent { .. }
-            | Command::UpdateMarket { .. }
-            | Command::Open { .. }
-            | Command::Suspend { .. }
-            | Command::TurnInPlay { .. }
-            | Command::RemoveRunner { .. }
-            | Command::Settle { .. }
-            | Command::Resettle { .. }
-            | Command::Reconcile { .. }
-            | Command::Finalise { .. }
-            | Command::Marker { .. }
-            | Command::TrimJournal { .. }
-            | Command::Step
-            | Command::Correct(_)
-            | Command::OpenLog { .. }
-            | Command::Admin(_)
-            | Command::Decide(_)
-            | Command::OpenCase { .. }
-            | Command::Raise { .. } => Self::Operator,
-        }
-    }
-}
 
 #[derive(Debug)]
 struct Capacity {

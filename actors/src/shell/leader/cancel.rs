@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use super::{Leaders, admission::Priority, cell::CellLeader, verdicts};
+use super::{Leaders, cell::CellLeader, verdicts};
 use crate::{
     api::{CancelOrder, CancelReport, Response},
     domain::{
+        command::Priority,
         command::{Command, Verdict},
         ordering::batch::Amendments,
         types::{AccountId, MarketId, Minor},

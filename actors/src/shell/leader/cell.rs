@@ -10,7 +10,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::{
     MostlyOne,
-    admission::{AdmissionControl, Permit, Priority},
+    admission::{AdmissionControl, Permit},
     arrival::ArrivalOrder,
     command::CommandMessage,
     decisions, lock,
@@ -24,6 +24,7 @@ use super::{
 use crate::{
     domain::{
         cell::Cell,
+        command::Priority,
         command::{Command, Effect, Verdict},
         market::Market,
         ordering::instruction::OrderKey,

@@ -7,12 +7,12 @@ use stakehold_raft::{CellId, NodeId, machine::Stamp, seldom};
 use tokio::task::coop::unconstrained;
 
 use super::{
-    Leaders, admission::Priority, funding_batch::FundingBatch, lock, orphans::VERDICT_GRACE_MS,
-    rejected_fundings::first_funding_of,
+    Leaders, funding_batch::FundingBatch, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_funding_of,
 };
 use crate::{
     api::{ApiError, RequestId},
     domain::{
+        command::Priority,
         command::{Command, Verdict},
         ordering::instruction::{Fund, OrderKey},
     },

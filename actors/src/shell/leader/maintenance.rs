@@ -110,7 +110,8 @@ fn finalise_settled(replica: &CellReplica, before: u64) {
     if !replica.group.is_leader() {
         return;
     }
-    let settled: Vec<MarketId> = replica.read(|cell| cell.settled_since(before).take(FINALISE_BATCH).collect());
+    let settled: Vec<MarketId> =
+        replica.read(|cell| cell.markets().settled_since(before).take(FINALISE_BATCH).collect());
     for market in settled {
         reached!("settle.final_by_itself");
         tracing::debug!(cell = %replica.id, %market, "was settled long ago: its result is to be final");
@@ -131,7 +132,9 @@ fn erase_closed(replica: &CellReplica, closed_before: u64) {
 fn link_people(replica: &CellReplica) {
     if replica.group.is_leader() {
         let marks = |(account, details): (AccountId, &Details)| (account, details.marks());
-        for (account, marks) in replica.read(|cell| Vec::from_iter(cell.unlinked().take(PEOPLE_BATCH).map(marks))) {
+        for (account, marks) in
+            replica.read(|cell| Vec::from_iter(cell.customers().unlinked().take(PEOPLE_BATCH).map(marks)))
+        {
             propose_for(replica, account, PersonAction::Link(marks));
         }
     }
@@ -146,7 +149,7 @@ fn propose_for(replica: &CellReplica, account: AccountId, action: PersonAction) 
 
 fn trim_journal(replica: &CellReplica, before: u64) {
     let is_due = |cell: &Cell| cell.journal().is_some_and(|journal| journal.volumes_before(before) > 0);
-    if replica.group.is_leader() && replica.read(|cell| is_due(cell) && cell.ledger_log().secret.is_none()) {
+    if replica.group.is_leader() && replica.read(|cell| is_due(cell) && cell.ledger().log().secret.is_none()) {
         // A failed proposal is repeated next time.
         drop(replica.group.propose(MetaOr::Cell(Command::TrimJournal { before })));
     }

@@ -25,7 +25,7 @@ use super::{
 use crate::{
     api::WhichOrder,
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::Command,
         ordering::instruction::{Instruction, OrderKey},
         types::Refusal,

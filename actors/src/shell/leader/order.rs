@@ -23,7 +23,7 @@ use super::{
 use crate::{
     api::{ApiError, RequestId},
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::{Command, Verdict},
         market::{Forecast, Market},
         ordering::{

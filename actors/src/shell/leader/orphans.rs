@@ -60,7 +60,7 @@ impl Orphans {
     }
 
     pub fn leadership_changed(&self, Leadership { leading, term: number }: Leadership) {
-        let markets = self.replica.read(|cell| cell.last_market_number());
+        let markets = self.replica.read(|cell| cell.markets().last_number());
         *lock(&self.term) = leading.then(|| Term { number, began_ms: self.replica.monotonic_ms(), markets });
     }
 

@@ -16,9 +16,9 @@ use crate::{
         cell::Cell,
         command::Command,
         payments::{
-            Flow, Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, StaffStep, StaffTerms,
+            Handling, NewPayment, PaymentCommand, PaymentId, PaymentStatus, PaymentView, StaffStep, StaffTerms,
         },
-        types::{AccountId, Minor, Provider, Reference, Refusal},
+        types::{AccountId, Flow, Minor, Provider, Reference, Refusal},
     },
     shell::{
         failure::Failure,
@@ -48,7 +48,7 @@ pub async fn serve(
     let view = match request {
         PaymentRequest::Begin { account, flow, amount, reference } => {
             commit(begin(leaders, leader, new_id(leaders, account), flow, amount, reference.clone()).await?).await?;
-            let read = || replica.read(|cell| cell.payment_by_reference(account, &reference));
+            let read = || replica.read(|cell| cell.payments().payment_by_reference(account, &reference));
             for _ in 0..CHECKOUT_POLLS {
                 if read().is_none_or(|view| (view.flow, view.status) != (Flow::Deposit, PaymentStatus::Requested)) {
                     break;
@@ -59,12 +59,12 @@ pub async fn serve(
         }
         PaymentRequest::Review { account, payment, approves } => {
             commit(PaymentCommand::Review { account, payment, approves }).await?;
-            replica.read(|cell| cell.payment(account, payment))
+            replica.read(|cell| cell.payments().payment(account, payment))
         }
         PaymentRequest::ByStaff { account, payment, step } => {
             let is_claim = matches!(step, StaffStep::Claim(_));
             commit(PaymentCommand::ByStaff { account, payment, actor: principal.actor(), step }).await?;
-            let view = replica.read(|cell| cell.payment(account, payment));
+            let view = replica.read(|cell| cell.payments().payment(account, payment));
             // A debtor's withdrawal has failed, and a success would tell the caller to pay it.
             if is_claim && view.as_ref().is_some_and(|view| view.status != PaymentStatus::Sending) {
                 return Err(Refusal::PaymentDecided.into());
@@ -90,7 +90,7 @@ async fn begin(
     let provider =
         rules.payments.and_then(|terms| if flow == Flow::Deposit { Some(terms.deposits) } else { terms.withdrawals });
     let Some((provider, terms)) = provider.zip(rules.payments) else {
-        let stored = |cell: &Cell| cell.payment_by_reference(id.account, &reference).map(|_| Ok(()));
+        let stored = |cell: &Cell| cell.payments().payment_by_reference(id.account, &reference).map(|_| Ok(()));
         let terms = if has_handling { staff_payouts::terms(leaders, leader, &rules, stored).await? } else { None };
         return Ok(for_staff(terms.ok_or(Refusal::NoProvider)?, id, amount, reference, handling));
     };
@@ -185,6 +185,6 @@ impl Direct for PaymentCommand {
         if !is_known {
             verdicts::plain(leader.wallet_command(id.account, Command::Payment(Box::new(self.clone()))).await?)?;
         }
-        Ok(replica.read(|cell| cell.payment_by_id(id)).ok_or(Refusal::UnknownPayment)?)
+        Ok(replica.read(|cell| cell.payments().payment_by_id(id)).ok_or(Refusal::UnknownPayment)?)
     }
 }

@@ -6,7 +6,7 @@ use stakehold_raft::{machine::Stamp, timer};
 
 use super::{
     Leaders, MostlyOne, admin,
-    admission::{self, Permit, Priority},
+    admission::{self, Permit},
     backlog::BacklogPermit,
     cancel,
     cell::CellLeader,
@@ -20,6 +20,7 @@ use super::{
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
+        command::Priority,
         command::{Command, Verdict},
         listing::options::MarketOptions,
         matches::MatchAction,

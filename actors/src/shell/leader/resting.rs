@@ -12,7 +12,8 @@ use super::lock;
 use crate::{
     api::ApiError,
     domain::{
-        cell::{Cell, views::Needed},
+        base::Needed,
+        cell::Cell,
         ordering::instruction::{Action, Instruction},
         types::AccountId,
     },
@@ -95,7 +96,7 @@ impl RestingLimit {
         }
         let room = rooms.entry((cell.id(), account)).or_default();
         if *room == 0 {
-            *room = self.limit.saturating_mul(CELL_FACTOR).saturating_sub(cell.resting_count(account));
+            *room = self.limit.saturating_mul(CELL_FACTOR).saturating_sub(cell.markets().resting_count(account));
         }
         std::mem::replace(room, room.saturating_sub(orders)) > 0
     }

@@ -69,8 +69,12 @@ impl Direct for TicketCommand {
         };
         // The ticket's deadline ends the wait, or the request's if this replica falls behind.
         loop {
-            let is_held = *step == TicketStep::Hold && leader.replica.read(|cell| cell.is_in_delay(id));
-            match leader.replica.read(|cell| cell.ticket(id).map(|state| state.cloned())).ok_or(Failure::UNKNOWN)? {
+            let is_held = *step == TicketStep::Hold && leader.replica.read(|cell| cell.sportsbook().is_in_delay(id));
+            match leader
+                .replica
+                .read(|cell| cell.sportsbook().ticket(id).map(|state| state.cloned()))
+                .ok_or(Failure::UNKNOWN)?
+            {
                 Ok(ticket) if ticket.status == TicketStatus::Waiting && !is_held => timer::sleep(POLL_PAUSE).await,
                 Ok(ticket) => return Ok(BookResponse::Ticket(ticket).into()),
                 Err(refusal) => return Ok(BookResponse::Refused(refusal).into()),

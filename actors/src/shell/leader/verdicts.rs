@@ -63,7 +63,7 @@ pub fn with_account(verdict: Verdict, replica: &CellReplica, account: AccountId)
 /// Shows the event after a successful change.
 pub fn with_event(verdict: Verdict, replica: &CellReplica, event: EventId) -> Result<Response, Failure> {
     plain(verdict)?;
-    Ok(Response::Event(Box::new(replica.read(|cell| cell.event(event)).ok_or(Refusal::UnknownEvent)?)))
+    Ok(Response::Event(Box::new(replica.read(|cell| cell.markets().event(event)).ok_or(Refusal::UnknownEvent)?)))
 }
 
 /// Combines the results of a batch. A failure that promises "nothing happened" is returned only if that holds for every

@@ -24,8 +24,8 @@ use crate::{
         customers::cases::{Finding, Rule, Subject},
         oversight::AdminRequest,
         past::format::PAID_ONCE,
-        payments::{Flow, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
-        types::{Actor, Provider, Refusal, decimals::Decimals},
+        payments::{Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView},
+        types::{Actor, Flow, Provider, Refusal, decimals::Decimals},
     },
 };
 

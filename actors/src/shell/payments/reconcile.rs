@@ -11,7 +11,8 @@ use crate::{
     domain::{
         containers::paging::ROWS_MAX,
         customers::cases::DAY_MS,
-        payments::{Flow, PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView},
+        payments::{PaymentCommand, PaymentId, PaymentQuery, PaymentStatus, PaymentView},
+        types::Flow,
     },
     shell::replica::hold::Gap,
 };

@@ -8,7 +8,10 @@ use stakehold_raft::{backoff::Backoff, timer};
 use tokio::time::Instant;
 
 use super::{Driver, Error, Seen};
-use crate::domain::payments::{Flow, PaymentCommand, PaymentId, PaymentView, Step};
+use crate::domain::{
+    payments::{PaymentCommand, PaymentId, PaymentView, Step},
+    types::Flow,
+};
 
 const TICK: Duration = Duration::from_millis(200);
 /// Steps that run at once. Polls may use half, so that they do not delay new payments.

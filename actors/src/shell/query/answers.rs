@@ -69,7 +69,7 @@ impl Queries {
 fn search(cell: &Cell, request: &Request) -> Option<AnswerSearch> {
     let spec = request.spec();
     let market = match spec.key {
-        RoutingKey::Market(market) if cell.is_sealed(market) => market,
+        RoutingKey::Market(market) if cell.markets().is_sealed(market) => market,
         _ => return None,
     };
     let keys: Vec<Key> = match request {

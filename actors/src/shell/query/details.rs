@@ -11,7 +11,7 @@ use crate::{
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
     match response {
         Response::Market(view) => {
-            let market = cell.market_state(view.summary.market).map(Box::new);
+            let market = cell.markets().market_state(view.summary.market).map(Box::new);
             let non_runners = market.as_ref().map(|state| state.non_runners).unwrap_or_default();
             Details { non_runners, market, ..Details::default() }
         }
@@ -19,7 +19,7 @@ pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
             let in_tickets = cell.wallet(view.account).map(Wallet::in_tickets).unwrap_or_default();
             Details { in_tickets, ..Details::default() }
         }
-        _ => of_orders(request, response, |order| cell.order_extras(order.market, order.order)),
+        _ => of_orders(request, response, |order| cell.markets().order_extras(order.market, order.order)),
     }
 }
 

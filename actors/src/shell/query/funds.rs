@@ -47,7 +47,7 @@ impl<H: LocalHandler> FanOut<'_, H> {
 /// Serves [`Request::AwaitCredits`] on the leader of a market's cell. The call's deadline bounds it.
 pub async fn await_credits(router: &Router, replica: &CellReplica, account: AccountId) -> Result<(), Failure> {
     replica.read_barrier().await?;
-    while replica.read(|cell| cell.has_payout_for(account)) {
+    while replica.read(|cell| cell.markets().has_payout_for(account)) {
         timer::sleep(POLL_PAUSE).await;
     }
     if replica.flush_outbox(router.wallet_cell(account), WAIT_MAX).await { Ok(()) } else { Err(BUSY.into()) }

@@ -99,18 +99,18 @@ impl Queries {
                 self.market_orders(replica, account, market, page).await.map(Response::OrderDetails)
             }
             Request::ClearedMarkets { account, before, limit } => {
-                let mut search = replica.read(|cell| cell.search_results(account, before, limit));
+                let mut search = replica.read(|cell| cell.markets().search_results(account, before, limit));
                 self.gather(replica, &mut search).await?;
-                Ok(Response::ClearedMarkets(replica.read(|cell| cell.cleared_markets(account, search))))
+                Ok(Response::ClearedMarkets(replica.read(|cell| cell.markets().cleared_markets(account, search))))
             }
             Request::GetCleared { account, market, first } => {
-                let search =
-                    replica.read(|cell| cell.market(market).map(|_| cell.search_result(account, market, first)));
+                let search = replica
+                    .read(|cell| cell.market(market).map(|_| cell.markets().search_result(account, market, first)));
                 let Some(mut search) = search.ok_or(Refusal::UnknownMarket)? else {
                     return Ok(Response::Cleared(None));
                 };
                 self.gather(replica, &mut search).await?;
-                Ok(Response::Cleared(replica.read(|cell| cell.cleared_market(search)).map(Box::new)))
+                Ok(Response::Cleared(replica.read(|cell| cell.markets().cleared_market(search)).map(Box::new)))
             }
             Request::Trades { market, query } => self.trades(replica, market, query).await.map(Response::Trades),
             Request::PriceHistory { market, query } => {
@@ -170,7 +170,7 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         }
         Request::Book { market } => Response::Book(cell.book(market).ok_or(Refusal::UnknownMarket)?),
         Request::Payment(PaymentRequest::Get { account, payment }) => {
-            Response::Payment(Box::new(cell.payment(account, payment).ok_or(Refusal::UnknownPayment)?))
+            Response::Payment(Box::new(cell.payments().payment(account, payment).ok_or(Refusal::UnknownPayment)?))
         }
         Request::Payment(PaymentRequest::List(ref query)) => {
             query.account.map_or(Some(()), |account| cell.wallet(account).map(drop)).ok_or(Refusal::UnknownAccount)?;
@@ -178,10 +178,14 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         }
         Request::ListMarkets => Response::Markets(cell.market_summaries()),
         Request::ListAccounts { after, limit } => Response::Accounts(cell.account_summaries(after, limit as usize)),
-        Request::GetEvent { event } => Response::Event(Box::new(cell.event(event).ok_or(Refusal::UnknownEvent)?)),
-        Request::ListEvents { ref filter, after, limit } => Response::Events(cell.find_events(filter, after, limit)),
+        Request::GetEvent { event } => {
+            Response::Event(Box::new(cell.markets().event(event).ok_or(Refusal::UnknownEvent)?))
+        }
+        Request::ListEvents { ref filter, after, limit } => {
+            Response::Events(cell.markets().find_events(filter, after, limit))
+        }
         Request::FindMarkets { ref filter, after, limit } => {
-            Response::MarketRows(cell.find_markets(filter, after, limit))
+            Response::MarketRows(cell.markets().find_markets(filter, after, limit))
         }
         Request::Browse(ref query) => Response::Browsed(Box::new(cell.browse(query))),
         Request::GetMarketState { market } => Response::MarketState(Box::new(known(market)?.state())),

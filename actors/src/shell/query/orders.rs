@@ -6,8 +6,8 @@ use super::Queries;
 use crate::{
     api::{Details, OrdersPage},
     domain::{
-        cell::Orders,
         containers::paging::Paged,
+        markets::Orders,
         ordering::order_details::{OrderDetail, OrderFacts, PAGE_FILLS_MAX},
         reads::bet_result::Selection,
         types::{AccountId, MarketId, OrderId, OrderView, Refusal},
@@ -25,7 +25,7 @@ impl Queries {
         market: MarketId,
         page: OrdersPage,
     ) -> Result<Vec<OrderView>, Failure> {
-        Ok(match replica.read(|cell| cell.orders_in(account, market, page)) {
+        Ok(match replica.read(|cell| cell.markets().orders_in(account, market, page)) {
             Orders::Here(orders) => orders,
             Orders::Filed(mut search) => {
                 let from_disk = self.gather(replica, &mut search).await?;
@@ -108,7 +108,7 @@ impl Queries {
         market: MarketId,
         selection: Selection,
     ) -> Result<Option<Page>, Failure> {
-        let mut search = match replica.read(|cell| cell.search_details(market, selection)) {
+        let mut search = match replica.read(|cell| cell.markets().search_details(market, selection)) {
             Err(Refusal::MarketFinal) => return Ok(None),
             search => search?,
         };

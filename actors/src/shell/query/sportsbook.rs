@@ -21,8 +21,9 @@ impl Queries {
             BookRequest::Ticket { account, ticket } => {
                 // One look at the cell, which could file the ticket between two.
                 let (live, search) = replica.read(|cell| {
-                    let live = cell.ticket(ticket).and_then(Result::ok).filter(|live| live.account == account);
-                    (live.cloned(), cell.final_ticket(account, ticket))
+                    let live =
+                        cell.sportsbook().ticket(ticket).and_then(Result::ok).filter(|live| live.account == account);
+                    (live.cloned(), cell.sportsbook().final_ticket(account, ticket))
                 });
                 let found = match live {
                     Some(live) => Some(live),
@@ -33,9 +34,13 @@ impl Queries {
             BookRequest::Tickets { account, finalised, before, limit } => {
                 replica.read(|cell| cell.wallet(account).map(drop)).ok_or(Refusal::UnknownAccount)?;
                 Ok(BookResponse::Tickets(if finalised {
-                    self.final_tickets(replica, replica.read(|cell| cell.final_tickets(account, before, limit))).await?
+                    self.final_tickets(
+                        replica,
+                        replica.read(|cell| cell.sportsbook().final_tickets(account, before, limit)),
+                    )
+                    .await?
                 } else {
-                    replica.read(|cell| cell.tickets(account, before, limit))
+                    replica.read(|cell| cell.sportsbook().tickets(account, before, limit))
                 }))
             }
             _ => replica.book_view(request),

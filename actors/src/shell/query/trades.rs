@@ -25,7 +25,7 @@ impl Queries {
             Some(search) => market.filed_trades(search, query),
             None => market.trades(query),
         };
-        self.read_trades(replica, id, |cell| cell.search_trades(id, query), read).await
+        self.read_trades(replica, id, |cell| cell.markets().search_trades(id, query), read).await
     }
 
     pub(super) async fn price_history(
@@ -38,7 +38,7 @@ impl Queries {
             Some(search) => market.filed_price_history(search, query),
             None => market.price_history(query),
         };
-        Ok(self.read_trades(replica, id, |cell| cell.search_price_history(id, query), read).await??)
+        Ok(self.read_trades(replica, id, |cell| cell.markets().search_price_history(id, query), read).await??)
     }
 
     async fn read_trades<T>(

@@ -57,7 +57,7 @@ pub fn prepare(
 ) -> Result<Prepared, String> {
     let mut prepared = Prepared::default();
     // A backup of an older format resumes on a node without a provider, as it did in its own release.
-    let needs_provider = |cell: &Cell| cell.has_used_provider() && cell.rules().payment_safeguards;
+    let needs_provider = |cell: &Cell| cell.payments().has_used_provider() && cell.rules().payment_safeguards;
     let had_provider = [Some(&*cut), latest].into_iter().flatten().flat_map(cells).any(needs_provider);
     cut.change(now, |id, stamp, machine, out| {
         let latest = latest.and_then(|latest| latest.get(id)).map(|replica| replica.machine());

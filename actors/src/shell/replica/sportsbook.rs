@@ -21,7 +21,9 @@ impl CellReplica {
                 cell.market(market).ok_or(Refusal::UnknownMarket)?;
                 Ok(BookResponse::Withheld(cell.withheld(now, market)))
             }
-            BookRequest::House => Ok(BookResponse::House(cell.house_terms(), cell.house_totals())),
+            BookRequest::House => {
+                Ok(BookResponse::House(cell.sportsbook().house_terms(), cell.sportsbook().house_totals()))
+            }
             _ => Err(Failure::unsupported_request()),
         })
     }

@@ -11,7 +11,7 @@ mod random;
 mod starting_price;
 
 use stakehold_actors::domain::{
-    cell::views::Needed,
+    base::Needed,
     command::{Command, Effect, Verdict},
     listing::{
         catalogue::{Catalogue, MarketFlags},

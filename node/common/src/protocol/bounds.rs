@@ -4,7 +4,7 @@
 use stakehold_actors::{
     api::Request,
     domain::{
-        cell::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
+        deadlines::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
         listing::catalogue::MarketUpdate,
         matches::MatchAction,
         types::{AccountId, MarketDefinition},

@@ -22,12 +22,12 @@ use stakehold_actors::{
             cash_out::CashOut,
             starting_price::SpTerms,
         },
-        payments::{Flow, PaymentNumber, PaymentQuery, PaymentStatus},
+        payments::{PaymentNumber, PaymentQuery, PaymentStatus},
         reads::market_data::{HistoryQuery, TimeRange, TradesQuery},
         sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketRequest},
         types::{
-            AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
-            Reference, Refusal, RunnerId, Side, TicketId, WinFraction,
+            AccountId, EventId, Flow, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId,
+            Persistence, Reference, Refusal, RunnerId, Side, TicketId, WinFraction,
         },
     },
 };

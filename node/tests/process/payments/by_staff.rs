@@ -7,8 +7,10 @@ use stakehold_actors::domain::{
         batch::{Batch, BatchOrder, NewOrder},
         instruction::{Fund, Instruction},
     },
-    payments::{Flow, Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
-    types::{AccountId, Actor, MarketDefinition, MarketResult, Minor, Reference, Refusal, RunnerId, Side, StaffId},
+    payments::{Handling, PaymentCommand, PaymentStatus, PaymentView, StaffStep},
+    types::{
+        AccountId, Actor, Flow, MarketDefinition, MarketResult, Minor, Reference, Refusal, RunnerId, Side, StaffId,
+    },
 };
 use stakehold_raft::{Machine, Out};
 

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use stakehold::protocol::payments::generic::{Order, Status};
-use stakehold_actors::domain::{payments::Flow, types::Minor};
+use stakehold_actors::domain::types::{Flow, Minor};
 
 use crate::{
     payments::site::{ME, Site, id},

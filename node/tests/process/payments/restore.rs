@@ -3,8 +3,8 @@
 use stakehold_actors::domain::{
     cell::Cell,
     customers::cases::Rule,
-    payments::{Facts, Flow, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
-    types::Actor,
+    payments::{Facts, Handling, PaymentCommand, PaymentStatus, StaffStep, Step},
+    types::{Actor, Flow},
 };
 use stakehold_raft::{CellId, Cells, Out};
 

@@ -7,10 +7,8 @@ use stakehold_actors::domain::{
     ledger::Account,
     oversight::{AdminOutcome, AdminQuery},
     past::format,
-    payments::{
-        Dispute, Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Step,
-    },
-    types::{AccountId, Actor, Minor, Provider, Reference, Refusal, decimals::Currency},
+    payments::{Dispute, Facts, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, PaymentView, Step},
+    types::{AccountId, Actor, Flow, Minor, Provider, Reference, Refusal, decimals::Currency},
 };
 use stakehold_raft::{CellId, Cells, Machine, Out};
 

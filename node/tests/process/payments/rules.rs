@@ -8,8 +8,8 @@ use stakehold_actors::domain::{
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
         restrictions::Standing,
     },
-    payments::{Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, Step},
-    types::{Minor, Provider, Refusal, decimals::Currency},
+    payments::{Facts, NewPayment, Observation, PaymentCommand, PaymentId, PaymentStatus, Step},
+    types::{Flow, Minor, Provider, Refusal, decimals::Currency},
 };
 use stakehold_raft::{CellId, Cells};
 

@@ -12,8 +12,8 @@ use stakehold_actors::{
     api::{Principal, Request},
     domain::{
         past::format,
-        payments::{Flow, PaymentStatus, PaymentView},
-        types::{AccountId, Minor, Provider},
+        payments::{PaymentStatus, PaymentView},
+        types::{AccountId, Flow, Minor, Provider},
     },
 };
 use stakehold_common::fake_books::Books;

@@ -3,8 +3,8 @@
 use stakehold_actors::domain::{
     command::Command,
     customers::protection::LimitKind,
-    payments::{Facts, Flow, NewPayment, Observation, PaymentCommand, PaymentId, UNFINISHED_MAX},
-    types::{Minor, Provider, Refusal, decimals::Currency},
+    payments::{Facts, NewPayment, Observation, PaymentCommand, PaymentId, UNFINISHED_MAX},
+    types::{Flow, Minor, Provider, Refusal, decimals::Currency},
 };
 
 use super::Run;

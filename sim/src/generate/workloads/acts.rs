@@ -10,8 +10,7 @@ use stakehold_actors::{
             protection::{LimitKey, LimitKind, Period, ProtectionChange},
         },
         matches::MatchAction,
-        payments::Flow,
-        types::{AccountId, Actor, Minor, Reference, StaffId},
+        types::{AccountId, Actor, Flow, Minor, Reference, StaffId},
     },
 };
 

@@ -7,10 +7,10 @@ use stakehold_actors::{
     domain::{
         command::{Command, Verdict},
         payments::{
-            Flow, Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status,
+            Handling, NewPayment, Observation, PaymentCommand, PaymentId, PaymentNumber, PaymentStatus as Status,
             StaffStep,
         },
-        types::{AccountId, Actor, Minor, Reference, Refusal},
+        types::{AccountId, Actor, Flow, Minor, Reference, Refusal},
     },
 };
 use stakehold_raft::machine::Stamp;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::{Trade, WhichOrder},
     domain::{
-        cell::views::Needed,
+        base::Needed,
         command::{Message, Verdict},
         ordering::instruction::{Action, Admission, Fund, Funded, Instruction, OrderKey},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal},

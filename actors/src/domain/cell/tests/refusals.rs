@@ -1,7 +1,7 @@
 //! Which refusals a cell forgets, and when.
 
 use super::*;
-use crate::domain::{cell::views::Needed, retries::refusals::REFUSALS_KEPT};
+use crate::domain::{base::Needed, retries::refusals::REFUSALS_KEPT};
 
 /// Past the retry window of everything that was refused at `NOW`.
 const LATER: Stamp = NOW + 11_000;

@@ -11,9 +11,12 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 pub(crate) use self::state::Protections;
-use crate::domain::types::{
-    AccountId, Minor, Refusal,
-    validation::{InvalidField, within},
+use crate::domain::{
+    acts::Deed,
+    types::{
+        AccountId, Minor, Refusal,
+        validation::{InvalidField, within},
+    },
 };
 
 pub const HOUR_MS: u64 = 3_600_000;
@@ -178,4 +181,18 @@ pub enum ProtectionEvent {
     ReturnRequested {
         ends: Stamp,
     },
+}
+
+impl ProtectionChange {
+    pub(crate) fn deed(self) -> Deed {
+        match self {
+            Self::SetLimit { key, amount } => {
+                Deed { amount, ..Deed::new("set_limit") }.with(format!("{} per {}", key.kind.name(), key.period.name()))
+            }
+            Self::ConfirmLimits => Deed::new("confirm_limits"),
+            Self::TimeOut { hours } => Deed::new("time_out").with(format!("{hours} hours")),
+            Self::Exclude { months } => Deed::new("exclude").with(format!("{months} months")),
+            Self::RequestReturn => Deed::new("request_return"),
+        }
+    }
 }

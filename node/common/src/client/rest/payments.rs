@@ -4,7 +4,8 @@ use stakehold_actors::{
     api::{Response, payments::PaymentRequest},
     domain::{
         containers::paging::Paged,
-        payments::{Flow, PaymentView, StaffStep},
+        payments::{PaymentView, StaffStep},
+        types::Flow,
     },
 };
 

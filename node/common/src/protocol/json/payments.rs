@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     containers::paging::Paged,
-    payments::{Flow, PaymentKey, PaymentNumber, PaymentStatus, PaymentView},
-    types::{Minor, Provider, Reference, decimals::Currency},
+    payments::{PaymentKey, PaymentNumber, PaymentStatus, PaymentView},
+    types::{Flow, Minor, Provider, Reference, decimals::Currency},
 };
 use utoipa::ToSchema;
 

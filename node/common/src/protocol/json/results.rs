@@ -1,7 +1,7 @@
 //! Results that rest before they pay, and those that contradict their score, as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::lifecycle::results;
+use stakehold_actors::domain::lifecycle::views as results;
 use utoipa::ToSchema;
 
 use super::{acts::ActActor, markets::ResultView};

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    payments::{self, Facts, Flow, Observation, PaymentView},
-    types::{Minor, Provider, decimals::Currency},
+    payments::{self, Facts, Observation, PaymentView},
+    types::{Flow, Minor, Provider, decimals::Currency},
 };
 
 /// The body of `POST /payments`.

@@ -17,7 +17,7 @@ use stakehold_actors::{
             order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
             starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
         },
-        payments::{Flow, PaymentId, PaymentNumber, PaymentStatus, PaymentView},
+        payments::{PaymentId, PaymentNumber, PaymentStatus, PaymentView},
         reads::{
             cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
             market_data::{
@@ -25,7 +25,7 @@ use stakehold_actors::{
             },
         },
         types::{
-            AccountId, EventId, MarketId, MarketStatus, Minor, Provider, Reference, Refusal, RunnerId, Side,
+            AccountId, EventId, Flow, MarketId, MarketStatus, Minor, Provider, Reference, Refusal, RunnerId, Side,
             decimals::Currency,
         },
     },

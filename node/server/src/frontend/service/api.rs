@@ -11,7 +11,7 @@ use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal, payments::PaymentRequest},
     domain::{
         customers::protection::ProtectionChange::{Exclude, TimeOut},
-        payments::Flow,
+        types::Flow,
     },
     shell::permitted,
 };

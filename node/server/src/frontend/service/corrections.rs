@@ -5,9 +5,9 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
-        corrections::{Aftermath, Corrected, Correction, CorrectionId, Fix, LISTED_MAX, PREVIEWED_MAX},
+        corrections::{Aftermath, Corrected, Correction, CorrectionId, Fix},
         oversight::{AdminOutcome, AdminQuery, AdminRequest},
-        reads::corrections::{Impact, Preview},
+        reads::corrections::{Impact, LISTED_MAX, PREVIEWED_MAX, Preview},
         sportsbook::{SpanLegs, VoidedTicket},
         types::{AccountId, Minor, Refusal, Role, Roles},
     },

@@ -10,9 +10,9 @@ use serde::{
 use serde_json::Value;
 use stakehold_actors::{
     domain::{
-        payments::{self, Facts, Flow, Observation, PaymentView, is_plain_id},
+        payments::{self, Facts, Observation, PaymentView, is_plain_id},
         types::{
-            Minor, Provider,
+            Flow, Minor, Provider,
             decimals::{Currency, Decimals},
         },
     },

@@ -7,8 +7,8 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Principal, Request, Response, payments::PaymentRequest},
     domain::{
-        payments::{Flow, PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep},
-        types::{AccountId, Minor, Reference},
+        payments::{PaymentKey, PaymentNumber, PaymentQuery, PaymentStatus, PaymentView, StaffStep},
+        types::{AccountId, Flow, Minor, Reference},
     },
 };
 

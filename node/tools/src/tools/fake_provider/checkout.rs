@@ -1,11 +1,8 @@
 //! The page at which a visitor pays a deposit with play money, and can take it back.
 
-use stakehold_actors::domain::{
-    payments::Flow,
-    types::{
-        Minor,
-        decimals::{Currency, Decimals},
-    },
+use stakehold_actors::domain::types::{
+    Flow, Minor,
+    decimals::{Currency, Decimals},
 };
 
 use super::Books;

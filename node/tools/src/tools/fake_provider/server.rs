@@ -22,8 +22,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use stakehold_actors::domain::{
-    payments::{Flow, is_plain_id},
-    types::Provider,
+    payments::is_plain_id,
+    types::{Flow, Provider},
 };
 use stakehold_raft::seam::{Clock as _, Entropy as _};
 use tokio::{

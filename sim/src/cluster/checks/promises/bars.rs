@@ -10,9 +10,9 @@ use stakehold_actors::domain::{
         person::{Gate, Gates, Identity, PersonAction},
         protection::{LimitKind, ProtectionChange},
     },
-    payments::{Flow, PaymentStatus},
+    payments::PaymentStatus,
     reads::fills::FillKind,
-    types::{AccountId, Persistence},
+    types::{AccountId, Flow, Persistence},
 };
 use stakehold_raft::{CellId, ids::kind};
 

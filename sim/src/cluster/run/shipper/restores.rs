@@ -7,8 +7,8 @@ use futures::executor::block_on;
 use stakehold_actors::{
     domain::{
         cell::Cell,
-        payments::{Flow, PaymentStatus, PaymentView},
-        types::MarketStatus,
+        payments::{PaymentStatus, PaymentView},
+        types::{Flow, MarketStatus},
     },
     shell::{Hold, recovery},
 };

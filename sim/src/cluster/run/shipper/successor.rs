@@ -13,8 +13,8 @@ use stakehold_actors::{
     api::{Principal, Request, Response},
     domain::{
         cell::Cell,
-        payments::{Flow, PaymentStatus},
-        types::AccountId,
+        payments::PaymentStatus,
+        types::{AccountId, Flow},
     },
     shell::kernel::Kernel,
 };

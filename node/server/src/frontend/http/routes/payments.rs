@@ -4,8 +4,8 @@ use hyper::Method;
 use stakehold_actors::{
     api::{Request, payments::PaymentRequest},
     domain::{
-        payments::{Flow, PaymentNumber, PaymentQuery, StaffStep},
-        types::{AccountId, Provider},
+        payments::{PaymentNumber, PaymentQuery, StaffStep},
+        types::{AccountId, Flow, Provider},
     },
 };
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
-        cell::MAX_HEARTBEAT_MS,
+        deadlines::MAX_HEARTBEAT_MS,
         market::BET_DELAY_MAX_S,
         ordering::batch::{BATCH_MAX, CHANGES_MAX},
         trading::settlement::WHOLE_FACTOR,
