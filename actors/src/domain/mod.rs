@@ -1,20 +1,21 @@
 //! The exchange's rules as a pure state machine. Start with [`types`], then read [`market`] and [`cell`].
 //!
-//! | Modules | Subject |
+//! The modules are floors: each imports only from those below it, and the structure test enforces that.
+//!
+//! | Floor, from the top | Holds |
 //! |---|---|
-//! | [`types`], [`command`], [`records`], [`format`](mod@format) | A cell's inputs and outputs, and their versions |
-//! | [`cell`], [`market`] | The state machines |
-//! | [`trading`] | Prices, books, exposure and settlement |
-//! | [`ordering`] | Batches, cash-out, starting prices and orders in flight |
-//! | [`sportsbook`] | Fixed-odds tickets |
-//! | [`money`] | Wallets, the ledger and payments |
-//! | [`listing`] | Events and the catalogue |
-//! | [`matches`](mod@matches) | Scores, and the markets that they settle |
-//! | [`reads`] | Read models |
-//! | [`oversight`] | Logins, people, staff, cases, corrections and player protection |
-//! | [`retries`] | Deduplication |
-//! | [`archive`] | Settled markets and statements on disk |
-//! | [`containers`] | Data structures |
+//! | [`cell`] | The dispatch of inputs, the path of an order and the conservation check |
+//! | [`past`] | Formats, the layouts of snapshots, and migrations |
+//! | [`oversight`], `state` | Four eyes, which read all of a cell's state |
+//! | [`command`], [`records`] | The stored enums, which wrap the subjects' own types |
+//! | [`corrections`], [`lifecycle`], [`sportsbook`], [`payments`], [`staff`], [`customers`] | The subjects, each with its state, commands, rules and views |
+//! | [`base`] | What all subjects build on, and the turn through which they change it |
+//! | [`markets`], [`matches`](mod@matches), [`archive`], [`market`], [`wallet`], [`listing`], [`reads`] | Markets and wallets |
+//! | [`acts`], [`deadlines`], [`retries`], [`ordering`], [`trading`], [`ledger`] | Acts, timers, references, instructions, arithmetic and postings |
+//! | [`containers`], [`types`], [`rules`] | Data structures; ids, amounts and refusals; the flags of a format |
+//!
+//! A subject's rules are methods of its own state, or functions if they need none. Their parameters say what else they may
+//! touch: `&Base` to read wallets and markets, a `Host` to change them and to write records, and lower subjects.
 //!
 //! Everything here is deterministic: no clock (time comes with the command), I/O, randomness, floating point or
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9

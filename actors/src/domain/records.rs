@@ -80,7 +80,7 @@ pub enum Record {
     /// A case when it is opened, and after each review.
     Case(Box<Case>),
     /// A deposit, a withdrawal, or a later step of one. Its postings follow. Through a provider, the reference is the
-    /// [payment's id](crate::domain::payments::PaymentId).
+    /// [payment's id](super::payments::PaymentId).
     Payment {
         account: AccountId,
         kind: PaymentKind,

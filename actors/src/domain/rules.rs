@@ -1,4 +1,4 @@
-//! The rules that a cell's [format](crate::domain::past::format) switches on.
+//! The rules that a cell's [format](super::past::format) switches on.
 //!
 //! Replicas must give every entry the same result, also when they replay the log of an older release. Each change of
 //! behaviour or encoding therefore has a flag here, which the affected code checks.
@@ -27,8 +27,8 @@ rules! {
     answers_by_market,
     /// Cancel-all reaches every market, including those where the account's only order is still in its bet delay.
     cancels_everywhere,
-    /// If the wallet cannot pay an order's first funding, the order is retried with its actual shortfall. Concurrent orders
-    /// each request their own margin, so the first amount can be too high.
+    /// If the wallet cannot pay an order's first funding, the order is retried with its actual shortfall. Concurrent
+    /// orders each request their own margin, so the first amount can be too high.
     asks_for_less,
     /// Older statement lines are archived instead of discarded.
     statements_are_filed,
@@ -44,17 +44,17 @@ rules! {
     /// Each step of settlement or archiving waits for a later entry. Older formats run a step before every item of an
     /// entry.
     one_step_an_entry,
-    /// An order is no longer refused after three short fundings. The account's other orders can change the required margin
-    /// while money is in transit, whatever the wallet's balance.
+    /// An order is no longer refused after three short fundings. The account's other orders can change the required
+    /// margin while money is in transit, whatever the wallet's balance.
     funded_until_it_fits,
     /// A funding may be zero, so that an order follows the same path as those before it in its batch.
     funding_of_nothing,
-    /// A wallet that cannot pay reports the account's total funds for that market. If they suffice, but are in transit or
-    /// held for other orders, the funding is retried [within limits](crate::domain::markets::funding::Funding::has_pat
+    /// A wallet that cannot pay reports the account's total funds for that market. If they suffice, but are in transit
+    /// or held for other orders, the funding is retried within limits.
     wallet_tells_its_means,
     /// A cell records the time of recent market changes and cancel-alls, for orders that are retried after a failover.
     dates_interruptions,
-    /// A market can be created with [options](crate::domain::listing::op
+    /// A market can be created with options.
     market_options,
     /// In a market with several winners, a non-runner reduces the winnings instead of the whole price.
     place_reduction,
@@ -62,52 +62,51 @@ rules! {
     bounded_refusals,
     /// A cell remembers which orders self-trade prevention cancelled for each order.
     self_cancels,
-    /// A cell keeps a journal of [records](crate::domain::re
+    /// A cell keeps a journal of records.
     journal,
-    /// A cell keeps events, a catalogue and version for each market, details of
-    /// orders and [cleared markets](
+    /// A cell keeps events, a catalogue and version for each market, details of orders and cleared markets.
     catalogue,
-    /// A cell accepts batches and amendments, remembers expired heartbeats, and offers
-    /// cross-matching, the starting price and [cash-out](crat
+    /// A cell accepts batches and amendments, remembers expired heartbeats, and offers cross-matching, the starting
+    /// price and cash-out.
     betting_products,
-    /// A cell keeps [logins](crate::domain::oversight::
+    /// A cell keeps logins.
     logins,
-    /// A cell keeps [staff, approvals, acts and restrictions on accounts](crate::domain::oversight::
+    /// A cell keeps staff, approvals, acts and restrictions on accounts.
     admin,
-    /// A cell enforces [limits, time-outs and exclusions](crate::domain::oversight::prote
+    /// A cell enforces limits, time-outs and exclusions.
     protection,
-    /// A cell keeps [payments](crate::domain::money::pay
+    /// A cell keeps payments.
     payments,
-    /// A cell keeps cases and their
+    /// A cell keeps cases and their holds.
     cases,
-    /// A cell keeps the tickets and offers of the [sportsbook](crate::domain::sport
+    /// A cell keeps the tickets and offers of the sportsbook.
     sportsbook,
     /// A market's orders, trades and verdicts are archived soon after its settlement.
     filed_when_settled,
-    /// Stricter rules for payments, and withdrawals that sta
+    /// Stricter rules for payments, and withdrawals that staff pay.
     payment_safeguards,
-    /// Stricter rules for approvals and [cases](crate::domain::ove
+    /// Stricter rules for approvals and cases.
     oversight_safeguards,
-    /// A market has delay rules, remembers a start that it missed, and takes a finishing order. A new
-    /// covered market has the smaller [reserve](crate::domain::tra
+    /// A market has delay rules, remembers a start that it missed, and takes a finishing order. A new covered market
+    /// has the smaller reserve.
     market_safeguards,
-    /// The sportsbook quotes no sure profit and has standard each-way terms, and a ticket reserves its
-    /// legs before its bet
+    /// The sportsbook quotes no sure profit and has standard each-way terms, and a ticket reserves its legs before its
+    /// bet delay.
     book_safeguards,
     /// A new password keeps the login's known networks, and a reduction can leave half the minimum stake.
     customer_allowances,
-    /// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch. The leader sets the pace
-    /// of long jobs.
+    /// Cross-matching plans only for funded fill-or-kill orders, and for a limited part of a batch. The leader sets the
+    /// pace of long jobs.
     bounded_work,
-    /// A market can have lines, and takes a score as its
+    /// A market can have lines, and takes a score as its result.
     lines,
-    /// A cell keeps matches, and takes calls on all markets of an
+    /// A cell keeps matches, and takes calls on all markets of an event.
     matches,
-    /// A cell knows service keys and the heartbeats of
+    /// A cell knows service keys and the heartbeats of feeds.
     service_keys,
-    /// A cell keeps people and their identities, and erases closed ac
+    /// A cell keeps people and their identities, and erases closed accounts.
     people,
-    /// A cell takes corrections, and a filed market keeps its matches fo
+    /// A cell takes corrections, and a filed market keeps its matches for them.
     corrections,
     /// A cell remembers whether withdrawals were paid outside the exchange.
     unpaid_withdrawals,
@@ -117,12 +116,13 @@ rules! {
     staff_safeguards,
     /// An exclusion reaches the person's other accounts, a recovery suspends keys, and notices wait in the cell.
     customer_safeguards,
-    /// No offer stands on a known outcome: after the start, on a ruled-out runner, or in a related market. A cash-out is
-    /// bounded by the last traded prices.
+    /// No offer stands on a known outcome: after the start, on a ruled-out runner, or in a related market. A cash-out
+    /// is bounded by the last traded prices.
     known_outcomes,
     /// A withdrawal follows its provider after a return, and one that a restore has lost holds the account's others.
     paid_once,
-    /// A result can rest before it pays, and a match can be abandoned or get other teams. A line result can leave lines void.
+    /// A result can rest before it pays, and a match can be abandoned or get other teams. A line result can leave lines
+    /// void.
     results_rest,
     /// Every act of staff is measured by the most that it can move, and a key needs the role `odds` for prices.
     bounded_acts,

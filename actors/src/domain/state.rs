@@ -9,7 +9,7 @@ use crate::domain::{
 
 #[derive(Clone, Debug)]
 pub(crate) struct State {
-    /// See [`format`](mod@crate::domain::past::format).
+    /// See [`format`](mod@super::past::format).
     pub format: u16,
     pub base: Base,
     pub recorder: Recorder,

@@ -93,7 +93,7 @@ fn a_flood_displaces_only_itself_and_leaves_room_for_holds_and_chargebacks() {
 
     assert_eq!([BACKER, payer].map(|account| rig.is_held(account)), [true, true]);
     assert_eq!([cleared, BACKER].map(|account| rig.file(WATCHER, account, 0, true).unwrap().id), [dismissed, case]);
-    assert_eq!((rig.is_held(cleared), rig.cell().open_cases()), (false, CASES_KEPT as u64 - 1));
+    assert_eq!((rig.is_held(cleared), rig.cell().customers().open_cases()), (false, CASES_KEPT as u64 - 1));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn a_displaced_case_leaves_its_hold_on_the_account() {
         let case = rig.file(WATCHER, LAYER, at, true).unwrap().id;
         rig.conclude(case, true);
     }
-    assert!(rig.cell().holding_cases(rig.now).all(|case| case.finding.subject == Subject::Account(LAYER)));
+    assert!(rig.cell().customers().holding_cases(rig.now).all(|case| case.finding.subject == Subject::Account(LAYER)));
 
     // A reset's own hold is shorter.
     let reset = AdminCommand::Reset {

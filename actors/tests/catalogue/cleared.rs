@@ -37,14 +37,14 @@ fn results_follow_corrections_and_survive_archiving() {
     let before = (rig.details(market, false), rig.cleared(LAYER));
     assert_eq!(before.0.len(), 9);
     rig.ok(Command::Finalise { market });
-    while rig.cell().files_orders() {
+    while rig.cell().markets().files_orders() {
         rig.tick();
         assert_eq!((rig.details(market, false), rig.cleared(LAYER)), before);
         assert!(before.0.iter().all(|detail| rig.detail(detail.order.order) == *detail));
     }
     for (first, net) in [(true, 3_003), (false, 333)] {
-        let search = rig.gather(rig.cell().search_result(BACKER, market, first).unwrap());
-        assert_eq!(rig.cell().cleared_market(search).unwrap().amounts.net, Minor(net));
+        let search = rig.gather(rig.cell().markets().search_result(BACKER, market, first).unwrap());
+        assert_eq!(rig.cell().markets().cleared_market(search).unwrap().amounts.net, Minor(net));
     }
 }
 

@@ -181,7 +181,7 @@ fn a_cross_match_of_one_bet_on_each_runner_is_voided_whole() {
         assert_eq!(rig.detail(taker).order.matched, Minor(2_000));
         rig.trade(market, 1, 200, 70);
         rig.win_and_correct(market, when, void(market, leg));
-        assert_eq!((rig.profits(), rig.cell().cross_income()), ([70, -70, 0], 0));
+        assert_eq!((rig.profits(), rig.cell().ledger().cross_income()), ([70, -70, 0], 0));
     }
 }
 
@@ -272,10 +272,10 @@ fn a_gain_is_held_until_the_debt_is_paid_or_written_off() {
         assert_eq!(rig.money(BACKER), [0, 0, 9_000], "{when:?}");
         assert_eq!(rig.money(LAYER), [OPENING - 9_000, 9_000, 0], "{when:?}");
         assert_eq!(rig.run(Command::Finalise { market }), Verdict::Refused(Refusal::CorrectionUnpaid));
-        assert_eq!(rig.cell().settled_since(u64::MAX).count(), 0);
+        assert_eq!(rig.cell().markets().settled_since(u64::MAX).count(), 0);
 
         rig.pay_in(BACKER, 8_000);
-        assert_eq!((rig.money(LAYER)[1], rig.cell().debts()[0].left), (1_000, Minor(1_000)));
+        assert_eq!((rig.money(LAYER)[1], rig.cell().debts().largest()[0].left), (1_000, Minor(1_000)));
         if pays {
             rig.pay_in(BACKER, 1_000);
         } else {

@@ -30,7 +30,7 @@ fn settled(format: u16) -> (Rig, MarketId, Sent) {
     }
     rig.remove_third(market);
     rig.settle(market, shares(&[1, 0]));
-    assert_eq!(rig.cell().orders_in_memory(), 16);
+    assert_eq!(rig.cell().markets().orders_in_memory(), 16);
     (rig, market, sent)
 }
 
@@ -51,7 +51,8 @@ pub fn reads(rig: &Rig, id: MarketId) -> impl PartialEq + Debug + use<> {
     let trades = [(0, u64::MAX, 1), (0, u64::MAX, 4), (5, 13, 2)].map(|(after, through, limit)| {
         let page = |resume| {
             let query = TradesQuery { after, through, resume, limit };
-            let filed = cell.search_trades(id, query).map(|search| market.filed_trades(&rig.gather(search), query));
+            let filed =
+                cell.markets().search_trades(id, query).map(|search| market.filed_trades(&rig.gather(search), query));
             filed.unwrap_or_else(|| market.trades(query))
         };
         std::iter::successors(Some(page(None)), |last| last.next.map(Some).map(page)).collect::<Vec<_>>()
@@ -60,7 +61,7 @@ pub fn reads(rig: &Rig, id: MarketId) -> impl PartialEq + Debug + use<> {
         [(None, None, None), (None, Some(2_400), Some(3_800)), (Some(1), Some(1_701), None), (Some(99), None, None)];
     let candles = charts.map(|(runner, from, to)| {
         let query = HistoryQuery { runner: runner.map(RunnerId), range: TimeRange { from, to }, bucket_ms: 1_000 };
-        let filed = cell.search_price_history(id, query).map(|search| rig.gather(search));
+        let filed = cell.markets().search_price_history(id, query).map(|search| rig.gather(search));
         filed.map_or_else(|| market.price_history(query), |search| market.filed_price_history(&search, query))
     });
     (orders(rig, id), trades, candles, market.state(), market.depth(None, true), market.starting_prices())
@@ -84,7 +85,7 @@ fn reads_and_answers_are_the_same_at_every_step_whichever_format_settled() {
         rig.ok(Command::Raise { format: FILED_WHEN_SETTLED });
         let (before, verdicts) = (reads(&rig, market), rig.cell().sizes().2);
         rig.seal();
-        while rig.cell().files_orders() {
+        while rig.cell().markets().files_orders() {
             rig.tick();
             // A late funding returns its money and stores nothing.
             let new = rig.order(market, 1, Side::Back, 300, 100);
@@ -99,7 +100,7 @@ fn reads_and_answers_are_the_same_at_every_step_whichever_format_settled() {
                 );
             }
         }
-        assert_eq!(rig.cell().orders_in_memory(), 0);
+        assert_eq!(rig.cell().markets().orders_in_memory(), 0);
         assert_eq!(verdicts - rig.cell().sizes().2, if format == FIRST { 0 } else { 20 });
     }
 }
@@ -124,7 +125,7 @@ fn corrections_give_the_same_money_and_profits_as_in_memory() {
             });
             assert_eq!(is, must);
         }
-        assert_eq!([filed, kept].map(|rig| rig.cell().orders_in_memory()), [0, 16]);
+        assert_eq!([filed, kept].map(|rig| rig.cell().markets().orders_in_memory()), [0, 16]);
     }
 }
 
@@ -141,7 +142,11 @@ fn a_market_can_become_final_at_any_stage_of_filing() {
         rig.drain();
         assert_eq!(orders(&rig, market), before);
         assert_eq!(
-            (rig.cell().orders_in_memory(), rig.cell().is_sealed(market), rig.cell().next_deadline()),
+            (
+                rig.cell().markets().orders_in_memory(),
+                rig.cell().markets().is_sealed(market),
+                rig.cell().next_deadline()
+            ),
             (0, false, None)
         );
     }
@@ -159,7 +164,7 @@ fn sealing_stops_eviction_and_an_answer_takes_one_path_of_the_tree() {
     // Their eviction comes due after the market is sealed.
     rig.now += 1_000;
     rig.tick();
-    assert!(rig.cell().is_sealed(market));
+    assert!(rig.cell().markets().is_sealed(market));
     rig.now += 20_000;
     rig.drain();
     for order in late {
@@ -179,7 +184,7 @@ fn markets_that_are_sealed_together_are_filed_one_at_a_time() {
     rig.seal();
     let left = [(); 9].map(|()| {
         rig.tick();
-        rig.cell().orders_in_memory()
+        rig.cell().markets().orders_in_memory()
     });
     assert_eq!(left, [6, 6, 4, 4, 4, 2, 2, 2, 0]);
 }

@@ -128,7 +128,7 @@ impl Rig {
             panic!("no ticket")
         };
         self.drain();
-        self.cell().ticket(id).unwrap().unwrap();
+        self.cell().sportsbook().ticket(id).unwrap().unwrap();
         id
     }
 }

@@ -183,7 +183,7 @@ fn nobody_approves_a_withdrawal_that_they_requested() {
         if let Some(approval) = rig.waits(requester, Command::Payment(PaymentCommand::Begin(call).into())) {
             assert_eq!(rig.decide(BOB, approval, true), Ok(ActOutcome::Done));
         }
-        let payment = rig.cell().payment_by_id(id).unwrap().number;
+        let payment = rig.cell().payments().payment_by_id(id).unwrap().number;
         let approve = || Command::Payment(PaymentCommand::Review { account: BACKER, payment, approves: true }.into());
         let person = if requester == KEY { MAKER } else { requester };
         assert_eq!(rig.by(person, approve()), Verdict::Refused(Refusal::OwnProposal));

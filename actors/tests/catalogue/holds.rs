@@ -72,7 +72,7 @@ fn another_result_that_repays_the_debt_ends_the_hold_for_good() {
         [BACKER, LAYER, THIRD].map(|it| rig.money(it)),
         [[0, 0, 9_000], [OPENING, 0, 0], [OPENING + 9_000, 0, 0]]
     );
-    assert_eq!(rig.cell().debts(), []);
+    assert_eq!(rig.cell().debts().largest(), []);
 }
 
 #[test]

@@ -25,13 +25,13 @@ fn a_retry_does_not_undo_a_later_event() {
     let market = rig.market();
     let named = |name| Event::named(rig.state(market).view.summary.event, name);
     let [implicit, first, second] = ["The 3.30", "first", "second"].map(named);
-    assert_eq!(rig.cell().event(EventId(1)), Some(implicit));
+    assert_eq!(rig.cell().markets().event(EventId(1)), Some(implicit));
     let puts = [&first, &second, &second]
         .map(|event| Command::PutEvent { event: event.clone().into(), reference: rig.reference() });
     for index in [0, 1, 2, 0] {
         rig.ok(puts[index].clone());
     }
-    assert_eq!(rig.cell().event(EventId(1)).as_ref(), Some(&second));
+    assert_eq!(rig.cell().markets().event(EventId(1)).as_ref(), Some(&second));
     assert!(rig.records().ends_with(&[Record::Event(first.into()), Record::Event(second.into())]));
 }
 
@@ -197,8 +197,9 @@ fn every_condition_of_a_filter_selects() {
     rig.settle(market, MarketResult::Void);
     rig.ok(Command::Finalise { market });
 
-    let found =
-        |filter| Vec::from_iter(rig.cell().find_markets(&filter, None, 9).items.iter().map(|row| row.summary.market));
+    let found = |filter| {
+        Vec::from_iter(rig.cell().markets().find_markets(&filter, None, 9).items.iter().map(|row| row.summary.market))
+    };
     let all = || MarketFilter { include_final: true, ..Default::default() };
     assert_eq!(found(all()), [market, other]);
     for filter in [
@@ -221,6 +222,10 @@ fn every_condition_of_a_filter_selects() {
         EventFilter { text: Some("cup".into()), ..Default::default() },
         EventFilter { open_date: TimeRange { from: Some(5), to: None }, ..Default::default() },
     ] {
-        assert_eq!(rig.cell().find_events(&filter, None, 9).items, std::slice::from_ref(&event), "{filter:?}");
+        assert_eq!(
+            rig.cell().markets().find_events(&filter, None, 9).items,
+            std::slice::from_ref(&event),
+            "{filter:?}"
+        );
     }
 }

@@ -223,5 +223,8 @@ fn a_restore_keeps_later_limits_exclusions_and_holds() {
     let case = rig.open_case(BACKER, 0).unwrap();
     restored.recover(rig.now, Some(rig.cell()), &mut Out::new([].into()));
     assert_eq!(restored.protection(rig.now, BACKER), rig.cell().protection(rig.now, BACKER));
-    assert_eq!((restored.barred_accounts(rig.now), Vec::from_iter(restored.holding_cases(rig.now))), (1, vec![&case]));
+    assert_eq!(
+        (restored.barred_accounts(rig.now), Vec::from_iter(restored.customers().holding_cases(rig.now))),
+        (1, vec![&case])
+    );
 }

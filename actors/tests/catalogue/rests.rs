@@ -64,7 +64,7 @@ fn a_repeat_does_not_prolong_the_rest() {
     let (mut rig, market) = resting(KEY);
     rig.wait_s(REST_S - 1);
     assert_eq!((rig.give(KEY, settle(&rig, market, &[1, 0, 0])), rig.gains()), (Verdict::Done, UNPAID));
-    assert_eq!(rig.cell().settled_since(u64::MAX).count(), 0);
+    assert_eq!(rig.cell().markets().settled_since(u64::MAX).count(), 0);
     rig.wait_s(2);
     assert_eq!(rig.gains(), [9_500, -10_000]);
 }
@@ -120,10 +120,10 @@ fn after_a_restore_only_a_confirmation_pays() {
         (from..from + 30).for_each(|second| cell.fire(rig.now + 1_000 * second, out));
         cell.wallet(BACKER).unwrap().available().0 - OPENING
     };
-    assert_eq!((pass(&mut cell, 0), cell.result_counts()), (-10_000, (1, 1)));
+    assert_eq!((pass(&mut cell, 0), cell.lifecycle().result_counts()), (-10_000, (1, 1)));
     let command = Command::By(Attributed { actor: BOB, reason: String::new(), command: confirm(market) }.into());
     assert_eq!(cell.apply(rig.now + 30_000, command, &mut Out::new([].into())), Verdict::Done);
-    assert_eq!((pass(&mut cell, 30), cell.result_counts()), (9_500, (0, 0)));
+    assert_eq!((pass(&mut cell, 30), cell.lifecycle().result_counts()), (9_500, (0, 0)));
 }
 
 #[test]

@@ -149,7 +149,7 @@ impl Rig {
     }
 
     pub fn state(&self, market: MarketId) -> MarketState {
-        self.cell().market_state(market).unwrap()
+        self.cell().markets().market_state(market).unwrap()
     }
 
     pub fn order(&self, market: MarketId, runner: u64, side: Side, price: u32, size: i64) -> OrderRequest {
@@ -206,14 +206,16 @@ impl Rig {
 
     pub fn detail(&self, order: OrderId) -> OrderDetail {
         let market = self.gather(self.cell().search_market(order)).market().unwrap();
-        let search = self.cell().search_details(market, Selection::Ids { ids: vec![order], with_fills: true });
+        let search =
+            self.cell().markets().search_details(market, Selection::Ids { ids: vec![order], with_fills: true });
         self.gather(search.unwrap()).page().items.remove(0)
     }
 
     /// Reads all pages.
     pub fn details(&self, market: MarketId, open: bool) -> Vec<OrderDetail> {
         let page = |after| {
-            let search = self.cell().search_details(market, Selection::Page(OrdersPage { open, after, limit: 3 }));
+            let search =
+                self.cell().markets().search_details(market, Selection::Page(OrdersPage { open, after, limit: 3 }));
             self.gather(search.unwrap()).page()
         };
         std::iter::successors(Some(page(None)), |last| last.next.map(Some).map(page))
@@ -223,8 +225,11 @@ impl Rig {
 
     /// Reads all pages.
     pub fn cleared(&self, account: AccountId) -> Vec<ClearedMarket> {
-        let page =
-            |before| self.cell().cleared_markets(account, self.gather(self.cell().search_results(account, before, 3)));
+        let page = |before| {
+            self.cell()
+                .markets()
+                .cleared_markets(account, self.gather(self.cell().markets().search_results(account, before, 3)))
+        };
         std::iter::successors(Some(page(None)), |last| last.next.map(Some).map(page))
             .flat_map(|page| page.items)
             .collect()

@@ -39,7 +39,7 @@ fn markets_in_every_state_are_migrated_and_the_journal_reproduces_the_balances()
     };
     let before = released(&rig);
     rig.ok(Command::Raise { format: CATALOGUE });
-    assert!(rig.cell().files_orders() && rig.cell().market(settling).unwrap().settling());
+    assert!(rig.cell().markets().files_orders() && rig.cell().market(settling).unwrap().settling());
     assert_eq!(released(&rig), before);
     assert!(rig.records().ends_with(&[open, settling, settled].map(|id| Record::Market(rig.state(id).into()))));
     assert!(

@@ -267,7 +267,7 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
         _ => None,
     });
     let short = short.expect("the order is held");
-    assert_eq!(two.world.cell(MARKETS).held(two.back, two.market), amount);
+    assert_eq!(two.world.cell(MARKETS).markets().held(two.back, two.market), amount);
     assert_eq!(two.world.cell(MARKETS).needed(&more), Needed::More { short, attempt: 1 });
     // A duplicate of the first funding is returned unused.
     let before = two.wallet(two.back);
@@ -279,7 +279,7 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
     two.world.command(WALLETS, two.now, second);
     let view = decided(&two.world.drain(two.now), &key).unwrap();
     assert_eq!(view.remaining, Minor(1000));
-    assert_eq!(two.world.cell(MARKETS).held(two.back, two.market), Minor::ZERO);
+    assert_eq!(two.world.cell(MARKETS).markets().held(two.back, two.market), Minor::ZERO);
     assert_eq!(two.world.cell(MARKETS).next_deadline(), None, "nothing is left to wait for");
     assert!(hedge_view.order < view.order);
     assert_eq!(total(&two.world), 0);

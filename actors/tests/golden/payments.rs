@@ -176,7 +176,8 @@ fn payments_keep_their_bytes() {
         }
         lines.read("snapshot", &Cell::snapshot(&cell).flatten().collect::<Vec<u8>>(), |bytes| {
             let read = empty.restore(bytes)?;
-            let is_same = read.payment_by_id(ID) == cell.payment_by_id(ID) && read.balances() == cell.balances();
+            let is_same = read.payments().payment_by_id(ID) == cell.payments().payment_by_id(ID)
+                && read.balances() == cell.balances();
             if is_same { Ok(()) } else { Err("has another payment".into()) }
         });
         let later = [revise(), begin_for_staff(), claim()].map(|command| Command::Payment(Box::new(command)));

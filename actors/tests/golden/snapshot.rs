@@ -247,7 +247,7 @@ fn populated_in_format(format: u16) -> Replica<Node> {
 
     let [replica, _] = pair.replicas;
     let cell = replica.machine().cell();
-    assert_eq!(cell.held(ben, race), Minor(1_500));
+    assert_eq!(cell.markets().held(ben, race), Minor(1_500));
     assert_eq!(cell.audit(7), None, "a marker is still to come");
     assert_eq!(cell.market_view(settled).unwrap().settlement, 1);
     assert_eq!(cell.next_deadline(), Some(pair.now), "a settlement goes on");
@@ -304,7 +304,7 @@ fn snapshots_are_stable_and_restore() {
             filing.apply(Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![Item::Tick] });
         }
         let cell = filing.machine().cell();
-        assert!(cell.files_orders() && cell.market_ids().any(|id| cell.market(id).unwrap().is_filed()));
+        assert!(cell.markets().files_orders() && cell.market_ids().any(|id| cell.market(id).unwrap().is_filed()));
         let cells = [
             ("cell of format 1", populated()),
             ("cell of format 2", raised(format::NAMES_IN_CHARACTERS)),

@@ -175,7 +175,7 @@ impl Cells {
     }
 
     pub fn ticket(&self, id: TicketId) -> Result<&Ticket, BatchRefusal> {
-        self.all.iter().find_map(|cell| cell.ticket(id)).unwrap()
+        self.all.iter().find_map(|cell| cell.sportsbook().ticket(id)).unwrap()
     }
 
     pub fn available(&self, account: AccountId) -> i64 {

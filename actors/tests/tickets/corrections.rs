@@ -30,7 +30,7 @@ fn a_void_ticket_returns_its_stake_and_its_risk_whatever_the_result() {
     );
     markets.into_iter().for_each(|market| cells.settle(market, 1));
     cells.pass(1);
-    assert_eq!((cells.available(account), cells.all[0].house_totals()), (BALANCE, HouseTotals::default()));
+    assert_eq!((cells.available(account), cells.all[0].sportsbook().house_totals()), (BALANCE, HouseTotals::default()));
 }
 
 #[test]
@@ -52,12 +52,18 @@ fn a_leg_is_repriced_before_and_after_its_result() {
     let (account, market) = (cells.account(0), cells.market(1));
     let ticket = cells.place(account, &[market], 1_000);
     assert_eq!(correct(&mut cells, 0, Fix::Reprice { ticket, leg: 0, price: 2_750 }), [[0, 25_500, 0]]);
-    assert_eq!((cells.ticket(ticket).unwrap().max_return, cells.all[0].house_totals().risk), (Minor(27_500), 26_500));
+    assert_eq!(
+        (cells.ticket(ticket).unwrap().max_return, cells.all[0].sportsbook().house_totals().risk),
+        (Minor(27_500), 26_500)
+    );
     cells.settle(market, 1);
     cells.pass(1);
     assert_eq!(correct(&mut cells, 0, Fix::Reprice { ticket, leg: 0, price: 275 }), [[-24_750, -24_750, 24_750]]);
     assert_eq!(cells.available(account), BALANCE + 1_750);
-    assert_eq!((cells.all[0].house_totals().result, cells.all[0].house_totals().risk), (-1_750, 0));
+    assert_eq!(
+        (cells.all[0].sportsbook().house_totals().result, cells.all[0].sportsbook().house_totals().risk),
+        (-1_750, 0)
+    );
 }
 
 #[test]

@@ -28,7 +28,7 @@ fn a_ticket_whose_leg_has_no_cell_is_refused_at_its_deadline() {
 
     cells.pass(1);
     assert_eq!(cells.ticket(id), Err(BatchRefusal { refusal: Refusal::Expired, index: Some(2) }));
-    assert_eq!((cells.available(account), cells.all[0].house_totals()), (BALANCE, HouseTotals::default()));
+    assert_eq!((cells.available(account), cells.all[0].sportsbook().house_totals()), (BALANCE, HouseTotals::default()));
     cells.down = None;
     cells.pass(1);
     assert_eq!(markets.map(|market| cells.risk(market)), [0; 3]);
@@ -56,7 +56,7 @@ fn a_held_ticket_ends_only_by_its_confirmation_or_its_deadline() {
     );
     assert_eq!(cells.ticket(other), Err(Refusal::Expired.into()));
     assert_eq!(
-        (cells.available(account), cells.risk(market), cells.all[0].house_totals().risk),
+        (cells.available(account), cells.risk(market), cells.all[0].sportsbook().house_totals().risk),
         (BALANCE - 1_000, 500, 500)
     );
 }
@@ -70,7 +70,7 @@ fn a_reservation_that_is_confirmed_late_is_released() {
         let id = cells.place(account, &[market], 1_000);
         cells.pass(WAIT_MS + 1);
         cells.pass(delay_ms);
-        assert_eq!((cells.risk(market), cells.all[0].ticket(id).is_some()), (1_000, delay_ms < 60_000));
+        assert_eq!((cells.risk(market), cells.all[0].sportsbook().ticket(id).is_some()), (1_000, delay_ms < 60_000));
         cells.down = None;
         cells.pass(1);
         assert_eq!((cells.risk(market), cells.available(account)), (0, BALANCE));
@@ -88,7 +88,7 @@ fn an_outcome_that_arrives_while_a_ticket_waits_is_applied_when_it_opens() {
     cells.down = None;
     cells.pass(1);
     assert_eq!((cells.ticket(id).unwrap().status, cells.risk(markets[1])), (TicketStatus::Settled, 0));
-    assert_eq!(cells.all[0].house_totals().result, 1_000);
+    assert_eq!(cells.all[0].sportsbook().house_totals().result, 1_000);
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn a_result_for_100_000_tickets_is_one_message_per_cell_and_is_paid_in_steps() {
         let account = cells.account(1 + n % 2);
         (0..5_000).for_each(|_| _ = cells.place(account, &[market], 100));
     }
-    let open = |cells: &Cells| cells.all.iter().map(|cell| cell.house_totals().open_tickets).sum::<u64>();
+    let open = |cells: &Cells| cells.all.iter().map(|cell| cell.sportsbook().house_totals().open_tickets).sum::<u64>();
     assert_eq!((open(&cells), cells.risk(market)), (100_000, 10_000_000));
 
     cells.delivered = 0;
@@ -128,7 +128,7 @@ fn a_result_for_100_000_tickets_is_one_message_per_cell_and_is_paid_in_steps() {
     assert_eq!(open(&cells), 99_000, "each cell has taken one step");
     (0..99).for_each(|_| cells.pass(100));
     assert_eq!((open(&cells), cells.delivered, cells.risk(market)), (0, 2, 0));
-    assert_eq!(cells.all.iter().map(|cell| cell.house_totals().result).sum::<i128>(), -10_000_000);
+    assert_eq!(cells.all.iter().map(|cell| cell.sportsbook().house_totals().result).sum::<i128>(), -10_000_000);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn final_tickets_are_paged_and_found_in_the_archive() {
     }
     let (cell, history) = (&cells.all[0], cells.all[0].history().unwrap());
     let page = |before| {
-        let mut search = cell.final_tickets(account, before, 7).unwrap();
+        let mut search = cell.sportsbook().final_tickets(account, before, 7).unwrap();
         history.give(&mut search);
         search.finish()
     };
@@ -152,9 +152,12 @@ fn final_tickets_are_paged_and_found_in_the_archive() {
     let filed: Vec<TicketId> = (0..3).flat_map(|first| ids.iter().skip(first).step_by(3)).copied().collect();
     assert!(listed.iter().rev().eq(&filed), "{listed:?}");
     for (id, found) in ids.iter().map(|id| (*id, 1)).chain([(TicketId::new(0, 46), 0), (TicketId(1), 0)]) {
-        let mut search = cell.final_ticket(account, id).unwrap();
+        let mut search = cell.sportsbook().final_ticket(account, id).unwrap();
         history.give(&mut search);
         assert_eq!(search.finish().items.iter().filter(|ticket| ticket.ticket == id).count(), found);
     }
-    assert_eq!((cell.tickets(account, None, 9).items, cells.available(account)), (vec![], BALANCE + 4_500));
+    assert_eq!(
+        (cell.sportsbook().tickets(account, None, 9).items, cells.available(account)),
+        (vec![], BALANCE + 4_500)
+    );
 }

@@ -176,7 +176,7 @@ fn multiples_leave_half_the_bankroll_to_singles() {
     assert!(cells.bet(account, &legs, 100, |_| ()).is_ok());
     assert_eq!(cells.bet(account, &legs, 100, |_| ()), Err(Refusal::LiabilityLimit));
     assert!(cells.bet(account, &legs[..1], 11_122, |_| ()).is_ok());
-    assert_eq!(cells.all[0].house_totals().risk, 99_900 + 100_098);
+    assert_eq!(cells.all[0].sportsbook().house_totals().risk, 99_900 + 100_098);
 }
 
 #[test]

@@ -60,6 +60,12 @@ const BANS: &[Ban] = &[
         why: "the domain decides money, so it has no runtime, clock or float",
     },
     Ban {
+        names: &["crate::domain::past::format"],
+        within: &["actors/src/domain"],
+        except: &["actors/src/domain/past"],
+        why: "only `past` compares formats, so ask the cell's rules",
+    },
+    Ban {
         names: &["openraft", "openraft_rt", "openraft_rt_tokio"],
         within: &["raft/src", "actors/src", "node/", "sim/src"],
         except: &["raft/src/consensus"],
@@ -97,6 +103,34 @@ const LAYERS: &[Layers] = &[
         rows: &[&["wiring"], &["exchange_api"], &["http", "quic"], &["service"]],
     },
     Layers { within: "actors/src", parent: "crate", rows: &[&["shell"], &["api"], &["domain"]] },
+    Layers {
+        within: "actors/src",
+        parent: "crate::domain",
+        rows: &[
+            &["cell"],
+            &["past"],
+            &["oversight"],
+            &["state"],
+            &["command", "records"],
+            &["corrections"],
+            &["lifecycle"],
+            &["sportsbook", "payments"],
+            &["staff"],
+            &["customers"],
+            &["base"],
+            &["markets", "matches"],
+            &["archive"],
+            &["market", "wallet"],
+            &["listing"],
+            &["reads"],
+            &["acts", "deadlines"],
+            &["retries"],
+            &["ordering"],
+            &["trading", "ledger"],
+            &["containers"],
+            &["types", "rules"],
+        ],
+    },
     Layers {
         within: "actors/src",
         parent: "crate::shell",
@@ -154,6 +188,17 @@ fn no_module_uses_a_banned_name() {
 #[test]
 fn modules_import_only_from_lower_layers() {
     assert_none(LAYERS.iter().flat_map(|layers| layers.check(&PRODUCTION)));
+}
+
+/// A rule that is a method of one of these could touch every subject, so it belongs to its own subject's state.
+#[test]
+fn the_cell_only_dispatches() {
+    let is_whole = |name: &str| ["Cell", "Subjects"].contains(&name);
+    let domain = PRODUCTION.iter().filter(|module| module.file.starts_with("actors/src/domain"));
+    let counts = domain.map(|module| module.methods.iter().filter(|owner| is_whole(owner)).count());
+    let counts: Vec<usize> = counts.filter(|count| *count > 0).collect();
+    let (methods, files) = (counts.iter().sum::<usize>(), counts.len());
+    assert!((1..=150).contains(&methods) && files <= 20, "the cell has {methods} methods in {files} files");
 }
 
 /// A rule whose subject has moved would pass without checking anything.

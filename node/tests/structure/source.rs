@@ -27,6 +27,8 @@ pub struct Module {
     /// Every path in the module, with `self`, `super` and imports resolved. A glob import ends in `::*`.
     pub uses: BTreeSet<String>,
     pub imports: Vec<Import>,
+    /// The type of each function in an `impl` block.
+    pub methods: Vec<String>,
     /// All identifiers, and the keywords `async` and `await`.
     words: BTreeSet<String>,
 }
@@ -216,6 +218,17 @@ impl Visit<'_> for Collector {
             None => collector.visit_text(&read(&file)),
         }
         self.submodules.extend(collector.finish());
+    }
+
+    fn visit_item_impl(&mut self, block: &syn::ItemImpl) {
+        visit::visit_item_impl(self, block);
+        if let syn::Type::Path(owner) = &*block.self_ty
+            && let Some(name) = owner.path.segments.last()
+            && !self.skipping
+        {
+            let functions = block.items.iter().filter(|item| matches!(item, syn::ImplItem::Fn(_)));
+            self.module.methods.extend(functions.map(|_| name.ident.to_string()));
+        }
     }
 
     fn visit_item_use(&mut self, item: &syn::ItemUse) {

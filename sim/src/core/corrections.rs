@@ -69,7 +69,9 @@ impl Run {
                 }
             }
             60..70 => {
-                let Some(debt) = books.cells.all().find_map(|cell| books.cell(cell).debts().pop()) else { return };
+                let Some(debt) = books.cells.all().find_map(|cell| books.cell(cell).debts().largest().pop()) else {
+                    return;
+                };
                 ("debt written off", Fix::WriteOff { account: debt.account, market: debt.market })
             }
             _ => return,

@@ -1,5 +1,5 @@
 //! A settled market's [order details](OrderDetail): a second B+ tree of [`Sheet`]s, keyed by order id alone. The
-//! [first tree](crate::domain::archive::filed_orders) serves as its index by account.
+//! [first tree](super::filed_orders) serves as its index by account.
 
 use std::sync::Arc;
 

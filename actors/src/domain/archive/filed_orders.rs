@@ -25,7 +25,7 @@ pub enum Sheet {
     Orders(Vec<(AccountId, OrderView)>),
     /// An inner node: the highest key and the location of each child.
     Others(Vec<(Key, Place)>),
-    /// A leaf of the [second tree](crate::domain::archive::filed_details), whose keys all have account 0.
+    /// A leaf of the [second tree](super::filed_details), whose keys all have account 0.
     Details(Vec<UnsettledBet>),
 }
 

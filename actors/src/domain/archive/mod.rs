@@ -1,7 +1,8 @@
-//! What a cell moves from memory to its history. To *file* is to archive, and a *sheet* is one archived node.
+//! What a cell moves from memory to its history when a market is settled.
 //!
-//! - [`filed_tree`]: the B+ tree behind [`filed_orders`], [`filed_details`], [`filed_answers`] and [`filed_trades`].
-//! - [`statement`], [`filed_results`]: an account's append-only lists.
+//! - [`filed_orders`], [`filed_details`], [`filed_answers`], [`filed_trades`]: a market's
+//!   [B+ trees](super::containers::filed_tree).
+//! - [`filed_results`]: an account's append-only list of results.
 //! - [`order_locator`]: finds an order's market.
 
 pub mod filed_answers;

@@ -64,7 +64,7 @@ impl Base {
         recovered
     }
 
-    /// Applies [`Message::Left`]. A wallet with money still in transit keeps the market, which repeats the message when
+    /// Applies `Message::Left`. A wallet with money still in transit keeps the market, which repeats the message when
     /// it returns that money.
     pub(crate) fn left(&mut self, market: MarketId, accounts: &[AccountId]) {
         for account in accounts {

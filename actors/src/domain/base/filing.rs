@@ -2,7 +2,7 @@
 //!
 //! 1. Shortly after its payout the market is *sealed*: it stores and evicts no more verdicts. `apply` cannot read the
 //!    history, so from then on it returns any funding and answers the market's references with `MARKET_FINAL`. The
-//!    caller must replace that with the result of [`Cell::search_answers`].
+//!    caller must replace that with the result of `Cell::search_answers`.
 //! 2. Each step files a bounded part of one sealed market.
 //! 3. The last step frees the memory. Positions and a packed list of the matches stay until the market is final, because
 //!    corrections need them.

@@ -1,4 +1,11 @@
 //! The state that all subjects build on, and the [`Turn`] through which they change it.
+//!
+//! Its methods are the operations that need several of its parts, and that have no outputs:
+//!
+//! - Stored verdicts: `calls`, `references`, `refusals`, `batches`.
+//! - Orders and markets: `orders`, `scores`, `filing`.
+//! - Money: `transfers`, `debts`.
+//! - Reads: `reads`, `browse`, `prefetch`.
 
 mod batches;
 mod browse;
@@ -110,7 +117,7 @@ impl Base {
     }
 
     pub(crate) fn next_order(&self) -> OrderId {
-        OrderId::new(self.id.0, self.markets.orders + 1)
+        OrderId::new(self.id.0, self.markets.last_order + 1)
     }
 
     /// Must be called whenever a market epoch or cancel epoch advances.

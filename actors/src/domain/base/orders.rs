@@ -114,7 +114,7 @@ impl Base {
         }
     }
 
-    /// Removes a pending instruction and its deadline. Its money stays in [`Account::Held`].
+    /// Removes a pending instruction and its deadline. Its money stays in `Account::Held`.
     pub(crate) fn take_pending(&mut self, market: MarketId, key: Key) -> Option<Pending> {
         let pending = self.on_funding(market, |funding| funding.release(key)).flatten()?;
         self.deadlines.clear(pending.expires, Deadline::Pending(market, key));

@@ -39,7 +39,7 @@ impl Bet<'_> {
 }
 
 impl Base {
-    /// Prefetches what [`Cell::needed`] reads, so that its cache misses overlap.
+    /// Prefetches what `Cell::needed` reads, so that its cache misses overlap.
     pub(super) fn prefetch_needed(&self, instruction: &Instruction) {
         // Reaches the verdict and account indexes, but not the books.
         const DEPTH: u8 = 2;
@@ -50,7 +50,7 @@ impl Base {
 
     /// Always false with debug assertions, so that tests exercise prefetching.
     pub(crate) fn is_small(&self) -> bool {
-        self.wallets.count() + self.markets.orders < SMALL_CELL_MAX && !cfg!(debug_assertions)
+        self.wallets.count() + self.markets.last_order < SMALL_CELL_MAX && !cfg!(debug_assertions)
     }
 
     pub(crate) fn bet<'a>(&'a self, instruction: &'a Instruction) -> Option<Bet<'a>> {

@@ -2,7 +2,7 @@
 //!
 //! An instruction's verdict is stored with its market; those of wallet and operator calls are stored with the cell. A
 //! final market accepts no instructions, so it can drop its verdicts without risking a second effect. The same holds
-//! for a [sealed](crate::domain::cell::filing) market, which the lookups here treat as final.
+//! for a sealed market, which the lookups here treat as final.
 
 use std::sync::Arc;
 

@@ -1,10 +1,9 @@
 //! Runs [attributed](Attributed) commands, and records them as acts.
 
-use super::context::Context;
-use crate::domain::base::Turn as _;
-use crate::domain::cell::dispatch::done;
+use super::{context::Context, dispatch::done};
 use crate::domain::{
     acts::Deed,
+    base::Turn as _,
     command::{AdminCommand, Attributed, Command, Verdict},
     matches::{MatchAction, MatchCall, Scoreboard},
     oversight::{Review, approves_with_key, deed_of, new_payment, payment_of},

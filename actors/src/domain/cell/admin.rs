@@ -16,33 +16,31 @@ impl Subjects {
         if command.cell(turn.cells) != turn.id {
             return Err(Refusal::WrongState);
         }
+        let Self { customers, admin, payments, lifecycle, .. } = self;
         match command {
-            AdminCommand::AddStaff { staff, user, name, roles, code } => self.admin.add_staff(
-                &mut self.customers,
-                staff,
-                Staff { user, name, roles, created: turn.now },
-                code,
-            )?,
-            AdminCommand::SetRoles { staff, roles } => self.admin.set_roles(staff, roles)?,
-            AdminCommand::DisableStaff { staff } => self.admin.disable_staff(&mut self.customers, staff)?,
+            AdminCommand::AddStaff { staff, user, name, roles, code } => {
+                admin.add_staff(customers, staff, Staff { user, name, roles, created: turn.now }, code)?
+            }
+            AdminCommand::SetRoles { staff, roles } => admin.set_roles(staff, roles)?,
+            AdminCommand::DisableStaff { staff } => admin.disable_staff(customers, staff)?,
             AdminCommand::Reset { holder: Holder::Staff(key), .. } if key.maker().is_some() => {
                 return Err(Refusal::UnknownStaff);
             }
             AdminCommand::Reset { holder, user, code } => {
-                self.admin.require_holder(turn, holder)?;
-                self.customers.reset_login(turn, holder, user, code);
+                admin.require_holder(turn, holder)?;
+                customers.reset_login(turn, holder, user, code);
             }
             AdminCommand::SetStanding { account, standing } => {
                 turn.require_account(account)?;
-                self.customers.set_standing(turn, account, standing);
+                customers.set_standing(turn, account, standing);
             }
             AdminCommand::ReleaseHold { account } => {
                 turn.require_account(account)?;
-                self.customers.restrict(account).held_until = 0;
+                customers.restrict(account).held_until = 0;
             }
-            AdminCommand::SetPolicy(policy) => self.admin.set_policy(turn, &self.customers, policy, None)?,
+            AdminCommand::SetPolicy(policy) => admin.set_policy(turn, customers, policy, None)?,
             AdminCommand::SetRules(policy, safeguards) => {
-                self.admin.set_policy(turn, &self.customers, policy, Some(safeguards))?
+                admin.set_policy(turn, customers, policy, Some(safeguards))?
             }
             AdminCommand::AddCountedKey(command, threshold) => {
                 let AdminCommand::AddServiceKey { key, .. } = *command else { return Err(Refusal::WrongState) };
@@ -52,22 +50,22 @@ impl Subjects {
                 self.administer(turn, *command)?;
                 Arc::make_mut(&mut self.admin.tallies).key_thresholds.insert(key, threshold);
             }
-            AdminCommand::Claim(claim) => Arc::make_mut(&mut self.admin.tallies).claim(turn.now, claim),
+            AdminCommand::Claim(claim) => Arc::make_mut(&mut admin.tallies).claim(turn.now, claim),
             AdminCommand::Allow(claim, allowance) => {
-                Arc::make_mut(&mut self.admin.tallies).allow(turn.now, claim, allowance);
+                Arc::make_mut(&mut admin.tallies).allow(turn.now, claim, allowance);
             }
-            AdminCommand::DismissNews { market } => self.lifecycle.dismiss_news(turn, market)?,
+            AdminCommand::DismissNews { market } => lifecycle.dismiss_news(turn, market)?,
             AdminCommand::DismissLostWithdrawal { account, reference } => {
-                self.payments.forget_lost_withdrawal(account, &reference).ok_or(Refusal::UnknownPayment)?;
+                payments.forget_lost_withdrawal(account, &reference).ok_or(Refusal::UnknownPayment)?;
             }
-            AdminCommand::ReviewCase { case, review } => self.customers.review_case(turn, case, review)?,
+            AdminCommand::ReviewCase { case, review } => customers.review_case(turn, case, review)?,
             AdminCommand::ReopenLog { epoch, .. } => turn.ledger.reopen_log(epoch)?,
             AdminCommand::AddServiceKey { key, name, roles, hash, grant } => {
-                self.admin.add_service_key(turn, &mut self.customers, turn.now, key, name, roles, (hash, grant))?;
+                admin.add_service_key(turn, customers, turn.now, key, name, roles, (hash, grant))?;
             }
-            AdminCommand::RevokeServiceKey { key } => self.admin.revoke_service_key(&mut self.customers, key)?,
+            AdminCommand::RevokeServiceKey { key } => admin.revoke_service_key(customers, key)?,
             AdminCommand::SetIdentity { account, identity, gates, check } => {
-                self.customers.set_identity(turn, account, (identity, gates), check)?;
+                customers.set_identity(turn, account, (identity, gates), check)?;
             }
             AdminCommand::Note(_) | AdminCommand::FeedHeartbeat { .. } | AdminCommand::ConfirmResult { .. } => {}
         }

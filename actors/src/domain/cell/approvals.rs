@@ -1,4 +1,4 @@
-//! How a proposal begins and ends. [`scrutiny`](crate::domain::cell::scrutiny) says which commands need one.
+//! How a proposal begins and ends. [`oversight`](crate::domain::oversight) says which commands need one.
 
 use std::sync::Arc;
 

@@ -1,6 +1,5 @@
 //! The conservation check, the ledger's balances, and the cell's part in an [audit](crate::domain::ledger::audit).
 
-use crate::domain::lifecycle::Host as _;
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{CellId, reached};
@@ -10,6 +9,7 @@ use crate::domain::{
     base::Base,
     command::{Effect, Message},
     ledger::{Account, Totals},
+    lifecycle::Host as _,
     records::{LINES_MAX, Record},
     sportsbook::HouseTotals,
     state::Subjects,
@@ -73,7 +73,7 @@ impl Subjects {
     }
 
     /// Starts the journal with the ledger's present state, from which later postings reproduce every balance.
-    pub(super) fn open_journal(&mut self, turn: &mut Context<'_>) {
+    pub(super) fn open_journal(&self, turn: &mut Context<'_>) {
         turn.record(&Record::Open { checkpoint: turn.ledger.checkpoint(), transit: self.totals(turn).transit });
         let balances: Vec<_> = self.balances(turn).into_iter().collect();
         for chunk in balances.chunks(LINES_MAX) {

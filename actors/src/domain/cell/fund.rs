@@ -1,7 +1,6 @@
 //! The wallet's side of the funding protocol: sending money with an instruction, and applying credits and collections
 //! from markets.
 
-use crate::domain::sportsbook::Host as _;
 use stakehold_raft::{CellId, reached};
 
 use super::context::Context;
@@ -10,6 +9,7 @@ use crate::domain::{
     customers::Customers,
     ledger::Account,
     ordering::instruction::{Fund, Funded},
+    sportsbook::Host as _,
     types::{AccountId, MarketId, Minor, Refusal},
     wallet::{MAX_BALANCE, statement::LineKind, transfers::CreditLine},
 };

@@ -1,4 +1,4 @@
-//! Turns what the subjects report into records and messages.
+//! What the subjects can ask of their cell: to change a market, and to write their records and send their messages.
 
 use std::sync::Arc;
 
@@ -25,11 +25,13 @@ use crate::domain::{
     market::{Changes, Market},
     markets::{ArchiveState, FilingState, interruptions::Interruption},
     matches::MatchAction,
+    past,
     payments::{self, PaymentKind},
     reads::fills::Fill,
     records::Record,
     sportsbook::{self, BookMessage, Ticket},
     staff::{self, Claim, Policy, Safeguards},
+    state::Subjects,
     types::{AccountId, Actor, EventId, HOME, MarketId, Minor, Reference, Refusal, TicketId},
     wallet::transfers::CreditKind,
 };
@@ -219,5 +221,15 @@ impl corrections::Host for Context<'_> {
 
     fn send_correction(&mut self, to: CellId, message: CorrectionMessage) {
         self.send(to, Message::Correction(Box::new(message)));
+    }
+}
+
+impl past::Host for Context<'_> {
+    fn formats(&mut self) -> (&mut u16, u16) {
+        (self.format, self.max_format)
+    }
+
+    fn open_journal(&mut self, subjects: &Subjects) {
+        subjects.open_journal(self);
     }
 }

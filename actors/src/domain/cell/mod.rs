@@ -38,7 +38,7 @@ use crate::domain::{
     command::{Command, Effect, Message, Verdict},
     containers::filing::Filing,
     market::Market,
-    past::{format, snapshot},
+    past::{self, snapshot},
     rules::Rules,
     state::State,
     types::MarketStatus,
@@ -70,16 +70,16 @@ pub(super) const ACCOUNTS_PER_STEP: u32 = 500;
 /// 4. Wait for [`Effect::OrderDecided`] from the market's cell. On [`Effect::OrderPending`] or [`Verdict::NeedsFunds`],
 ///    fund the shortfall.
 ///
-/// A [firm delay](crate::domain::ordering::delay) is not waited for in step 1. The cell serves it before the verdict in step 4.
+/// A [firm delay](super::ordering::delay) is not waited for in step 1. The cell serves it before the verdict in step 4.
 ///
 /// Proposals can be repeated: the order's reference gets one verdict, and surplus funding is returned. Once the
-/// market is [sealed](Cell::is_sealed), these steps give `MARKET_FINAL`, and [`Cell::search_answers`] has the verdict.
+/// market is [sealed](super::markets::Markets::is_sealed), these steps give `MARKET_FINAL`, and [`Cell::search_answers`] has the verdict.
 ///
 /// # Invariants
 ///
 /// Bad input produces a refusal, never a panic. After every input the cell asserts that its postings match its balances
 /// and sum to zero (I1); a failure halts this replica. Any change of behaviour or encoding needs a new
-/// [format](mod@crate::domain::past::format).
+/// [format](mod@super::past::format).
 #[derive(Clone, Debug)]
 pub struct Cell {
     state: State,
@@ -98,8 +98,8 @@ impl Cell {
     /// Like [`Cell::new`], with a custom settlement step. All replicas of a cell must use the same value.
     pub fn with_settlement_step(id: CellId, cells: Cells, accounts_per_step: u32) -> Self {
         Self {
-            state: State::new(format::FIRST, Base::new(id, cells, accounts_per_step)),
-            max_format: format::NEWEST,
+            state: State::new(past::FIRST, Base::new(id, cells, accounts_per_step)),
+            max_format: past::NEWEST,
             quiet: false,
         }
     }
@@ -135,7 +135,7 @@ impl Cell {
         self.state.base.id
     }
 
-    /// See [`format`](mod@format).
+    /// See [`format`](mod@past::format).
     pub fn format(&self) -> u16 {
         self.state.format
     }

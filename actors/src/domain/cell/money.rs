@@ -1,18 +1,17 @@
 //! Moves money between wallets and markets. [`Context::on_market`] turns a market's [`Changes`] into postings, transfers
 //! and effects.
 
-use crate::domain::base::Base;
-use crate::domain::corrections::Host as _;
-use crate::domain::lifecycle::Host as _;
 use std::{collections::BTreeMap, sync::Arc};
 
 use stakehold_raft::{CellId, reached};
 
 use super::context::Context;
 use crate::domain::{
+    base::Base,
     command::Effect,
-    corrections::CorrectionMessage,
+    corrections::{CorrectionMessage, Host as _},
     ledger::Account,
+    lifecycle::Host as _,
     market::{Changes, Market, MarketAccount},
     reads::views::{Few, MarketDelta},
     types::{AccountId, MarketId, Minor},

@@ -78,7 +78,7 @@ impl Context<'_> {
         outcome.map(Verdict::Accepted)
     }
 
-    /// Applies [`Message::Funded`].
+    /// Applies `Message::Funded`.
     pub(super) fn funded(&mut self, customers: &Customers, from: CellId, funded: Funded) {
         let held = Account::Held(funded.instruction.market(), funded.instruction.account());
         reached!("fund.arrived");
@@ -255,7 +255,7 @@ impl Context<'_> {
             if self.rules.catalogue {
                 self.base.index_order(self.next_order(), id);
             }
-            self.markets.orders += 1;
+            self.markets.last_order += 1;
         }
         self.ledger.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
@@ -360,7 +360,7 @@ impl Context<'_> {
         self.ledger.post(Account::Held(id, account), Account::Margin(id, account), money);
         for order in &result.orders {
             self.index_order(order.order, id);
-            self.markets.orders += 1;
+            self.markets.last_order += 1;
             let verdict = if order.index == 0 {
                 Stored::CashedOut(result.clone().into())
             } else {

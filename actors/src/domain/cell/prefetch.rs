@@ -1,3 +1,5 @@
+//! Prefetches the state that the next commands and messages will touch.
+
 use smallvec::SmallVec;
 use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 

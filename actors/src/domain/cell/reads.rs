@@ -112,7 +112,7 @@ impl Cell {
         self.review().query_admin(query)
     }
 
-    /// Like [`Cell::orders_in`], but searches only the history in memory, which is complete until a snapshot is
+    /// Like [`Markets::orders_in`], but searches only the history in memory, which is complete until a snapshot is
     /// written.
     pub fn orders_on(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Vec<OrderView> {
         self.state.base.orders_on(account, market, page)
@@ -190,7 +190,7 @@ impl Cell {
         self.state.subjects.payments.payment_steps(&self.state.base, &self.state.subjects.customers, now)
     }
 
-    /// The accounts for [`PersonAction::Erase`].
+    /// The accounts for `PersonAction::Erase`.
     pub(crate) fn erasable(&self, closed_before: Stamp) -> impl Iterator<Item = AccountId> {
         self.state.subjects.customers.erasable(&self.state.base, closed_before)
     }

@@ -11,7 +11,7 @@ use super::{Cell, context::Context};
 use crate::domain::{
     customers::login::Holder,
     lifecycle::suspend,
-    past::format,
+    past,
     staff::{Policy, Safeguards},
     state::{State, Subjects},
     types::{AccountId, HOME, MarketId, MarketStatus, Minor, Reference, StaffId},
@@ -41,7 +41,7 @@ impl Cell {
     /// sessions. `latest` is the newest known state of this cell; credentials that it has revoked are revoked here.
     pub fn recover(&mut self, stamp: Stamp, latest: Option<&Cell>, out: &mut Out<Self>) -> Recovered {
         let latest = latest.map(|cell| &cell.state);
-        self.turn(stamp, out, |subjects, turn| subjects.raise(turn, format::NEWEST));
+        self.turn(stamp, out, |subjects, turn| past::raise(turn, subjects, past::NEWEST));
         let mut recovered = skip_past(&mut self.state, latest);
         self.turn(stamp, out, |subjects, turn| subjects.recover_admin(turn, latest));
         if let Some(latest) = latest.map(|latest| &latest.subjects.customers) {
@@ -85,7 +85,7 @@ impl Cell {
 
 impl Subjects {
     /// Expires the proposals, and applies what `latest` has restricted: roles, the policy and accounts.
-    pub(crate) fn recover_admin(&mut self, turn: &mut Context<'_>, latest: Option<&State>) {
+    fn recover_admin(&mut self, turn: &mut Context<'_>, latest: Option<&State>) {
         // Any pending command may already have run in the old cluster.
         turn.expire_where(|_| true);
         let mut later = latest.map_or(&self.admin, |latest| &latest.subjects.admin).clone();
@@ -129,8 +129,8 @@ impl Subjects {
 /// Lets the numbers jump, and ends the sessions and the credentials that `latest` has revoked.
 fn skip_past(State { base, subjects, .. }: &mut State, latest: Option<&State>) -> Recovered {
     let later = |number: fn(&State) -> u64| latest.map_or(0, number);
-    base.markets.orders = later(|it| it.base.markets.orders).max(base.markets.orders) + ORDERS_JUMP;
-    base.markets.numbered = later(|it| it.base.markets.numbered).max(base.markets.numbered) + MARKETS_JUMP;
+    base.markets.last_order = later(|it| it.base.markets.last_order).max(base.markets.last_order) + ORDERS_JUMP;
+    base.markets.last_market = later(|it| it.base.markets.last_market).max(base.markets.last_market) + MARKETS_JUMP;
     let house = &mut subjects.book.house;
     house.last_ticket = later(|it| it.subjects.book.house.last_ticket).max(house.last_ticket) + ORDERS_JUMP;
     subjects.payments.has_unpaid_withdrawals |=

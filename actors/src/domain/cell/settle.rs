@@ -1,7 +1,5 @@
-//! A market's transitions, and its settlement in bounded steps. Each step is a deadline, so the cell serves other commands
-//! in between.
+//! Settlement in bounded steps. Each step is a deadline, so the cell serves other commands in between.
 
-use crate::domain::corrections::Host as _;
 use stakehold_raft::reached;
 
 use super::{
@@ -10,6 +8,7 @@ use super::{
 };
 use crate::domain::{
     command::Effect,
+    corrections::Host as _,
     deadlines::Deadline,
     types::MarketId,
     wallet::transfers::{CollectKind, CreditKind},

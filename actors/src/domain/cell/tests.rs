@@ -5,11 +5,18 @@ mod refusals;
 
 use std::collections::BTreeSet;
 
+use stakehold_raft::ids::kind;
+
 use super::*;
 use crate::domain::{
-    ledger::{Account, audit::AuditPart},
+    base::Needed,
+    ledger::{Account, Posting, audit::AuditPart},
     ordering::instruction::{Admission, Fund, Funded, Instruction, WhichOrder},
-    types::{MarketDefinition, MarketResult, Minor, OrderRequest, Persistence, Reference, RunnerId, Side, WinFraction},
+    past::format,
+    types::{
+        AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, Persistence, Reference,
+        Refusal, RunnerId, Side, WinFraction,
+    },
 };
 
 const NOW: Stamp = 1_000;
@@ -33,7 +40,7 @@ fn reference(text: impl ToString) -> Reference {
 }
 
 fn restored(cell: &Cell) -> Cell {
-    cell.restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap()
+    cell.restore(&Cell::snapshot(&cell).flatten().collect::<Vec<u8>>()).unwrap()
 }
 
 fn single_cell() -> Cell {
@@ -381,7 +388,7 @@ fn an_events_exposure_is_the_sum_over_its_markets_and_its_cap_counts_them_all() 
     assert!(place(elsewhere, 200, "2").is_ok());
     assert_eq!(place(b, 101, "3"), Err(Refusal::EventCap));
     assert!(place(b, 100, "4").is_ok());
-    assert_eq!(cell.event_exposure(EventId(1), u), Minor(300));
+    assert_eq!(cell.markets().event_exposure(EventId(1), u), Minor(300));
 }
 
 /// Runs an audit over both cells and returns the sum of its parts.
@@ -415,10 +422,10 @@ fn a_penny_from_nowhere_turns_the_audit_non_zero() {
 
     // Credit a penny that no other cell sent. The cell's own ledger still balances, so only the audit can notice.
     let cell = &mut cells[1];
-    cell.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
-    let posting = Posting::new(cell.transit_from(CellId(0)), Account::Wallet(u), Minor(1));
-    cell.head.books.posted.post(&posting);
-    cell.head.books.measured.transit -= 1;
+    cell.state.base.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
+    let posting = Posting::new(Account::Transit { from: CellId(0), to: cell.id() }, Account::Wallet(u), Minor(1));
+    cell.state.base.ledger.posted.post(&posting);
+    cell.state.base.ledger.measured.transit -= 1;
     assert_eq!(audit(&mut cells, 3), 1);
 }
 
@@ -427,7 +434,7 @@ fn a_penny_from_nowhere_turns_the_audit_non_zero() {
 fn a_balance_change_without_a_posting_halts_the_replica() {
     let mut cell = single_cell();
     let u = account(&mut cell, 1, 500);
-    cell.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
+    cell.state.base.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
     run(&mut cell, Command::Marker { audit: 1 });
 }
 
@@ -502,7 +509,7 @@ fn a_snapshot_comes_in_bounded_chunks_and_only_into_its_own_cell() {
 #[test]
 fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let mut cell = single_cell();
-    let bytes = |cell: &Cell| cell.chunks().flatten().collect::<Vec<u8>>();
+    let bytes = |cell: &Cell| Cell::snapshot(&cell).flatten().collect::<Vec<u8>>();
     let old = |cell: &Cell| single_cell().knowing(format::FIRST).restore(&bytes(cell));
     // 100 characters, 200 bytes.
     let named = |account| Command::CreateAccount { account: AccountId(account), name: "é".repeat(100) };
@@ -558,7 +565,7 @@ fn a_final_market_drops_its_verdicts_and_refuses_retries() {
         for command in [bet, late] {
             let Command::Fund(Fund { instruction, admission, .. }) = &command else { panic!() };
             assert_eq!(outcome(&apply(&mut cell, NOW, command.clone()).2), Err(Refusal::MarketFinal));
-            assert_eq!(cell.needed(instruction), views::Needed::Verdict(Err(Refusal::MarketFinal)));
+            assert_eq!(cell.needed(instruction), Needed::Verdict(Err(Refusal::MarketFinal)));
             let execute = Command::Execute { instruction: instruction.clone(), admission: *admission };
             assert_eq!(run(&mut cell, execute), Verdict::Refused(Refusal::MarketFinal));
         }
@@ -579,7 +586,7 @@ fn verdicts_survive_a_format_upgrade_and_restored_replicas_agree() {
         let command = bet(&cell, n);
         verdicts.push((command.clone(), outcome(&apply(&mut cell, NOW, command).2)));
     }
-    let read = |cell: &Cell| single_cell().restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap();
+    let read = |cell: &Cell| single_cell().restore(&Cell::snapshot(&cell).flatten().collect::<Vec<u8>>()).unwrap();
     let mut other = read(&cell);
     for cell in [&mut cell, &mut other] {
         run(cell, Command::Raise { format: format::ANSWERS_BY_MARKET });
@@ -611,7 +618,7 @@ fn neither_a_reduction_nor_an_own_order_bypasses_the_rounding_check() {
             let instruction = Instruction::Place(OrderRequest { price, ..order });
             let funded = fund(&cell, instruction.clone(), 2_000);
             run(&mut cell, funded);
-            let views::Needed::Verdict(outcome) = cell.needed(&instruction) else { panic!("no verdict") };
+            let Needed::Verdict(outcome) = cell.needed(&instruction) else { panic!("no verdict") };
             outcome
         };
         // The liability is exact at 2.00, but that back is the account's own. At 2.98 it rounds from 1.98 to 1.

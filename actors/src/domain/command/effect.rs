@@ -18,7 +18,7 @@ use crate::domain::{
 pub enum Effect {
     /// An instruction was decided by a funding, an execute, a cancel or expiry. Emitted again for each retry.
     ///
-    /// `content` is the [`Instruction::content`] being answered, which tells apart two callers that used the same
+    /// `content` is the `Instruction::content` being answered, which tells apart two callers that used the same
     /// reference. It is 0 for a tombstone, where only the reference is known.
     OrderDecided {
         key: OrderKey,

@@ -1,15 +1,14 @@
 //! A cell's inputs and outputs: [`Command`], [`Verdict`], [`Message`] and [`Effect`]. These are plain data;
-//! [`crate::domain::cell`] implements them.
+//! [`super::cell`] implements them.
 //!
 //! Commands and messages are stored in the log and sent between nodes. Only append variants, and never add a field, or
-//! existing data becomes unreadable. A new variant must not be used until all nodes support it; see [`crate::domain::past::format`].
+//! existing data becomes unreadable. A new variant must not be used until all nodes support it; see [`super::past::format`].
 
 mod admin;
 mod approval;
 mod effect;
 mod message;
 
-use crate::domain::customers::login::{Asker, LoginAction};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
@@ -24,7 +23,7 @@ use crate::domain::{
     corrections::Correction,
     customers::{
         cases::{Case, Finding},
-        login::{LoginCommand, LoginOutcome},
+        login::{Asker, LoginAction, LoginCommand, LoginOutcome},
         protection::ProtectionChange,
     },
     ledger::log::SaltSecret,
@@ -160,12 +159,12 @@ pub enum Command {
     Marker {
         audit: u64,
     },
-    /// Upgrades the cell to this format, if it is newer; see [`crate::domain::past::format`].
+    /// Upgrades the cell to this format, if it is newer; see [`super::past::format`].
     Raise {
         format: u16,
     },
 
-    /// The successor of [`Command::CreateMarket`], [from format 11 on](crate::domain::rules::Rules::market_options).
+    /// The successor of [`Command::CreateMarket`], [from format 11 on](super::rules::Rules::market_options).
     CreateMarketWith {
         definition: Box<MarketDefinition>,
         options: MarketOptions,
@@ -218,7 +217,7 @@ pub enum Command {
         actor: Actor,
         finding: Box<Finding>,
     },
-    /// Opens the [ledger log](crate::domain::ledger::log). An open log keeps its secret. Before format 11, or on a journal that
+    /// Opens the [ledger log](super::ledger::log). An open log keeps its secret. Before format 11, or on a journal that
     /// was trimmed, this gives `WRONG_STATE`.
     OpenLog {
         secret: SaltSecret,
@@ -328,7 +327,7 @@ pub enum Verdict {
     Forbidden,
     /// For `OpenCase`.
     Case(Box<Case>),
-    /// For [`BookCommand::Place`]. [`Cell::ticket`](crate::domain::cell::Cell::ticket) has its state.
+    /// For [`BookCommand::Place`]. [`Sportsbook::ticket`](super::sportsbook::Sportsbook::ticket) has its state.
     Ticket(TicketId),
     /// For `Execute`: the instruction waits in a firm delay until this time. [`Effect::OrderDecided`] follows.
     Delayed(Stamp),

@@ -13,7 +13,7 @@ pub const STATEMENT_LINES: usize = 50;
 pub struct Tree {
     /// Location of the newest sheet.
     pub(crate) root: Place,
-    sheets: u32,
+    pub(crate) sheets: u32,
     /// The key of the tree's oldest entry: in a statement, the line's number.
     pub(crate) first: u64,
 }

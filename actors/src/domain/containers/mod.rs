@@ -2,6 +2,7 @@
 //!
 //! - [`buckets`], [`index`]: copy-on-write maps. [`packed`]: a list of encoded values. [`participants`]: a set of accounts.
 //! - [`paging`]: keyset pagination. [`prefetch`]: CPU cache hints. [`shared`]: the encoding of an `Arc`.
+//! - [`filing`], [`filed_tree`]: lists and trees in the history. `encoding`: the values of a snapshot.
 
 pub mod buckets;
 pub(crate) mod encoding;

@@ -1,7 +1,7 @@
 //! Corrections of bets, tickets and reduction factors, and the debts that they create (`docs/operations/corrections.md`).
 //!
 //! A market that collects money for a correction holds what the other accounts gain by it. Each wallet's cell tells the
-//! market what it has paid, which is all unless some became a [`Debt`].
+//! market what it has paid, which is all unless some became a `Debt`.
 
 mod making;
 mod previews;
@@ -73,7 +73,7 @@ pub enum Fix {
         leg: u8,
         price: u32,
     },
-    /// The house pays what is left of a [`Debt`].
+    /// The house pays what is left of a `Debt`.
     WriteOff {
         account: AccountId,
         market: MarketId,
@@ -189,7 +189,7 @@ pub struct Corrected {
     pub correction: Correction,
 }
 
-/// What a correction would do beyond its [`Preview`].
+/// What a correction would do beyond its `Preview`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Aftermath {
     /// The house's gain from the rounding of slices, in its worst and in its best result.

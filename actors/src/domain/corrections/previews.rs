@@ -1,5 +1,5 @@
-//! Pages through the payouts that a correction could take back. With the wallets' balances, which may be in other
-//! cells, they give the winnings that the house could not recover.
+//! What a correction would do now, and the payouts that one could take back. With the wallets' balances, which may be in
+//! other cells, those give the winnings that the house could not recover.
 
 use std::collections::BTreeSet;
 

@@ -20,7 +20,7 @@ impl Customers {
         }
     }
 
-    /// Applies [`Message::Standing`].
+    /// Applies `Message::Standing`.
     pub(crate) fn learn_standing(&mut self, base: &Base, account: AccountId, standing: Standing) {
         if base.rules.admin {
             self.restrict(account).standing = standing;

@@ -1,4 +1,4 @@
-//! Opens and reviews [cases](crate::domain::customers::cases), and holds withdrawals.
+//! Opens and reviews [cases](super::cases), which can hold withdrawals.
 
 use std::sync::Arc;
 

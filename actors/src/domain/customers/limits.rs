@@ -1,4 +1,4 @@
-//! Applies [player protection](crate::domain::customers::protection) to the cell's wallets and orders.
+//! Applies [player protection](super::protection) to the cell's wallets and orders.
 
 use stakehold_raft::machine::Stamp;
 
@@ -48,7 +48,7 @@ impl Customers {
         }
     }
 
-    /// Applies [`Message::Barred`]. An older snapshot format could not store it.
+    /// Applies `Message::Barred`. An older snapshot format could not store it.
     pub(crate) fn learn_bar(&mut self, base: &Base, account: AccountId, until: Stamp) {
         if base.rules.protection {
             self.protections.bar(account, until);

@@ -59,7 +59,7 @@ pub struct Customers {
     pub(crate) restrictions: Buckets<AccountId, Restrictions>,
     pub(crate) protections: Protections,
     pub(crate) cases: Arc<Cases>,
-    /// Empty before [`Rules::betting_products`].
+    /// Empty before `Rules::betting_products`.
     pub(crate) expiries: Buckets<AccountId, Expiry>,
 }
 

@@ -1,4 +1,4 @@
-//! Carries a time-out or an exclusion along the [links](crate::domain::customers::links) between accounts.
+//! Carries a time-out or an exclusion along the [links](super::links) between accounts.
 
 use stakehold_raft::{CellId, machine::Stamp};
 

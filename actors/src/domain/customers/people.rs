@@ -1,4 +1,4 @@
-//! Registers [people](crate::domain::customers::person), verifies them, recovers their passwords and erases them.
+//! Registers [people](super::person), verifies them, recovers their passwords and erases them.
 
 use stakehold_raft::machine::Stamp;
 
@@ -237,7 +237,7 @@ impl Customers {
         }
     }
 
-    /// Applies [`Message::Forget`].
+    /// Applies `Message::Forget`.
     pub(crate) fn forget(&mut self, key: NameKey, account: AccountId) {
         self.logins.release_name(key, Holder::Account(account));
         if let Some(accounts) = self.people.namesakes.get_mut(&key) {

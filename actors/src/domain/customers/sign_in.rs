@@ -1,4 +1,4 @@
-//! The cell's [logins](crate::domain::customers::login), and their effects on accounts and on the record of acts.
+//! The cell's [logins](super::login), and their effects on accounts and on the record of acts.
 
 use stakehold_raft::machine::Stamp;
 

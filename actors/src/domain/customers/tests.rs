@@ -1,7 +1,16 @@
+use stakehold_raft::machine::Stamp;
+
 use super::{
-    LoginOutcome::{Challenge, Denied, Done},
-    *,
+    credentials::{Digest, NameKey, Network, PasswordHash, Secret, UserName},
+    factors::*,
+    keys::*,
+    login::{
+        LoginOutcome::{Challenge, Denied, Done},
+        *,
+    },
+    logins::Logins,
 };
+use crate::domain::types::{AccountId, StaffId};
 
 const ACCOUNT: Holder = Holder::Account(AccountId(7));
 const HOME: Network = Network::V4(1);

@@ -67,11 +67,11 @@ impl Lifecycle {
         {
             return Err(Refusal::InvalidDefinition);
         }
-        let id = MarketId::new(turn.id.0, turn.markets.numbered + 1);
+        let id = MarketId::new(turn.id.0, turn.markets.last_market + 1);
         let (event, start) = (definition.event, definition.start);
         let mut market = Market::by_rules(turn.rules, id, definition)?;
         market.set_up(turn.rules, &options.catalogue, non_runners, is_firm);
-        turn.markets.numbered += 1;
+        turn.markets.last_market += 1;
         assert!(turn.markets.push(MarketSlot::new(market)), "market {id} is the next");
         turn.markets.by_event.entry(event).or_default().push(id);
         if let Some(start) = start.filter(|start| *start > turn.now()) {

@@ -1,4 +1,4 @@
-//! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](crate::domain::cell::scores) has the results.
+//! The calls on all markets of an event, and what keeps a match's markets shut. [`scores`](super::scores) has the results.
 
 use stakehold_raft::{ids::kind, machine::Stamp};
 

@@ -1,7 +1,7 @@
 //! What describes events and markets.
 //!
 //! - [`events`], [`catalogue`]: their descriptions. [`options`]: a market's settings.
-//! - [`filters`], [`browse`]: searches. [`validation`]: checks of text, times and counts.
+//! - [`filters`], [`browse`]: searches.
 
 pub mod browse;
 pub mod catalogue;

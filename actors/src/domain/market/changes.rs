@@ -20,7 +20,7 @@ pub struct Changes {
     /// the margin or used it in settlement. At most one positive line per account, and none for an account in
     /// `releases`.
     pub collects: Vec<(AccountId, Minor)>,
-    /// The changed orders, sorted and without duplicates. [`Market::changed`](crate::domain::market::Market::changed) resolves them.
+    /// The changed orders, sorted and without duplicates. [`Market::changed`](super::Market::changed) resolves them.
     pub orders: Vec<OrderNo>,
     /// The new total of each changed level, sorted by runner, side and price.
     pub levels: Vec<LevelChange>,
@@ -37,7 +37,7 @@ pub struct Changes {
     pub(crate) self_cancelled: Vec<OrderId>,
     /// The new fills, in execution order.
     pub(crate) fills: Vec<FillNo>,
-    /// Whether the market [holds](crate::domain::market::holds) gains until `collects` are paid.
+    /// Whether the market [holds](super::holds) gains until `collects` are paid.
     pub(crate) awaits_payment: bool,
     /// The time of the operation, which the cell sets beforehand.
     pub(crate) now: u64,

@@ -136,7 +136,7 @@ impl Market {
         }
     }
 
-    /// The margin that the account needs for an order that gives it this exposure. That includes its [hold](crate::domain::market::holds).
+    /// The margin that the account needs for an order that gives it this exposure. That includes its [hold](super::holds).
     ///
     /// Its first order in the market needs at least one minor unit. Otherwise a risk-free order could be placed for an
     /// account that does not exist. Any excess is released.

@@ -1,7 +1,7 @@
-//! Holds the gains from [corrections](crate::domain::market::correct) until the wallets have paid all that was collected for them.
+//! Holds the gains from [corrections](super::correct) until the wallets have paid all that was collected for them.
 //!
 //! Held money stays in the account's margin, and a settlement keeps it back. Once the wallets have said what they owe,
-//! only that much stays held, along the [trail](crate::domain::market::trail). Before the result, a hold adds to the margin that a new order
+//! only that much stays held, along the [trail](super::trail). Before the result, a hold adds to the margin that a new order
 //! needs. A debtor gets no margin back and places no order, since it could lose the money that it owes to an accomplice.
 //! Without a trail, that applies to every party.
 

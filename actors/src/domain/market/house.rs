@@ -1,4 +1,4 @@
-//! The house's side of cross-matching: executing a [route](crate::domain::market::route), and settling the house's position.
+//! The house's side of cross-matching: executing a [route](super::route), and settling the house's position.
 
 use serde::{Deserialize, Serialize};
 

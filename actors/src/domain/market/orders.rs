@@ -96,7 +96,7 @@ impl Order {
     }
 }
 
-/// A match. The skipped fields belong to the [extension](crate::domain::market::extension), and are 0 without it.
+/// A match. The skipped fields belong to the market's details, and are 0 without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Fill {
     pub stake: Minor,
@@ -104,7 +104,7 @@ pub(super) struct Fill {
     pub lay: OrderNo,
     /// Odds in hundredths. A reduced price may be off the ladder.
     pub price: u32,
-    /// The maker's previous fill; see [`Note::last_fill`](crate::domain::market::notes::Note::last_fill).
+    /// The maker's previous fill; see [`Note::last_fill`](super::notes::Note::last_fill).
     #[serde(skip)]
     pub earlier: u32,
     /// The feed sequence of the delta that carried it.
@@ -155,7 +155,7 @@ pub(super) struct Account {
     pub stakes: Stakes,
     /// Head of the account's order chain; see [`Order::earlier`].
     pub latest: Option<OrderNo>,
-    /// Number of orders, for the [lookups](crate::domain::market::lookups).
+    /// Number of orders, for the [lookups](super::lookups).
     #[serde(skip)]
     pub orders: u32,
     pub resting: Unmatched,

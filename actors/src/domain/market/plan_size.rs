@@ -1,4 +1,4 @@
-//! The work of [cross-matching plans](crate::domain::market::route), counted in the resting orders that they copy, and the rules that
+//! The work of [cross-matching plans](super::route), counted in the resting orders that they copy, and the rules that
 //! bound it.
 
 use std::cell::OnceCell;

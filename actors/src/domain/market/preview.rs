@@ -1,4 +1,4 @@
-//! What a [correction](crate::domain::market::correct) would do to the market's accounts and to the house.
+//! What a [correction](super::correct) would do to the market's accounts and to the house.
 
 use std::collections::{BTreeMap, BTreeSet};
 

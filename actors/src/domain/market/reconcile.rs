@@ -1,5 +1,5 @@
 //! Reconciliation: one [auction](crate::domain::trading::auction) per runner, each in a step of its own, matches the
-//! [waiting orders](crate::domain::market::sp_orders) with each other and with the book.
+//! [waiting orders](super::sp_orders) with each other and with the book.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ pub(super) struct AuctionResult {
     pub at: u64,
     /// The step's feed sequence, which identifies its fills.
     pub sequence: u64,
-    /// The previous [`last_fill`](crate::domain::market::notes::Note::last_fill) of each order that was partly matched before.
+    /// The previous [`last_fill`](super::notes::Note::last_fill) of each order that was partly matched before.
     pub earlier_fills: BTreeMap<OrderNo, u32>,
 }
 

@@ -1,4 +1,4 @@
-//! What a market remembers for and from [corrections](crate::domain::market::correct), and how that changes a read of filed orders.
+//! What a market remembers for and from [corrections](super::correct), and how that changes a read of filed orders.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,5 +1,5 @@
 //! The orders that wait for a starting price: SP orders, and resting orders with persistence `MARKET_ON_CLOSE`.
-//! [`reconcile`](crate::domain::market::reconcile) matches them.
+//! [`reconcile`](super::reconcile) matches them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

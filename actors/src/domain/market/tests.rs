@@ -236,7 +236,7 @@ impl Harness {
     }
 
     pub fn remove(&mut self, runner: RunnerId, factor: u32) -> Result<(), Refusal> {
-        let removed = self.market.remove_runner(runner, factor, &mut self.out);
+        let removed = self.market.remove_runner(&Rules::ALL, runner, factor, &mut self.out);
         self.apply_changes();
         removed
     }

@@ -1,5 +1,5 @@
 //! Follows a debt through the corrected matches to the accounts that have gained it, so that only they are
-//! [held](crate::domain::market::holds).
+//! [held](super::holds).
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry},

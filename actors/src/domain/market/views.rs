@@ -128,7 +128,7 @@ impl Market {
         self.order_number(id).map(|number| self.order_view(number))
     }
 
-    /// The owner and current state of an order listed in [`Changes::orders`](crate::domain::market::Changes::orders).
+    /// The owner and current state of an order listed in [`Changes::orders`](super::Changes::orders).
     pub fn changed(&self, order: OrderNo) -> (AccountId, OrderView) {
         (self.accounts[self.order_ref(order).account as usize].id, self.order_view(order))
     }

@@ -10,7 +10,7 @@ use crate::domain::{
 };
 
 impl Markets {
-    /// Starts a search for [`Cell::cleared_markets`].
+    /// Starts a search for [`Self::cleared_markets`].
     pub fn search_results(&self, account: AccountId, before: Option<ClearedKey>, limit: u32) -> ResultSearch {
         self.results.get(&account).cloned().unwrap_or_default().search(before, Goal::Page { limit: limit as usize })
     }
@@ -24,7 +24,7 @@ impl Markets {
         Paged { items: items.into_iter().filter(stands).filter_map(|entry| self.describe(entry)).collect(), next }
     }
 
-    /// Starts a search for [`Cell::cleared_market`]: the account's first or latest result. `None` if it can have none.
+    /// Starts a search for [`Self::cleared_market`]: the account's first or latest result. `None` if it can have none.
     pub fn search_result(&self, account: AccountId, id: MarketId, first: bool) -> Option<ResultSearch> {
         let market = self.get(id)?;
         let (since, until) = market.payout_period(first)?.into_inner();

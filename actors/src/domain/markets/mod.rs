@@ -53,11 +53,11 @@ pub struct Markets {
     /// The markets in [`FilingState::Filing`].
     pub(crate) to_file: BTreeSet<MarketId>,
     /// The numbers of the last market and the last order, from which new ids are derived.
-    pub(crate) numbered: u64,
-    pub(crate) orders: u64,
+    pub(crate) last_market: u64,
+    pub(crate) last_order: u64,
     /// The markets of each event, in the order of their creation.
     pub(crate) by_event: BTreeMap<EventId, Vec<MarketId>>,
-    /// The events that have a record. This and the next two are empty before [`Rules::catalogue`].
+    /// The events that have a record. This and the next two are empty before `Rules::catalogue`.
     pub(crate) events: Buckets<EventId, Event>,
     pub(crate) results: Buckets<AccountId, Results>,
     pub(crate) locator: Arc<OrderLocator>,

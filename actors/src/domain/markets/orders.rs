@@ -95,7 +95,7 @@ impl Markets {
     }
 
     /// The account's exposure over the event's markets: they are all in this cell.
-    fn event_exposure(&self, event: EventId, account: AccountId) -> Minor {
+    pub(crate) fn event_exposure(&self, event: EventId, account: AccountId) -> Minor {
         let markets = self.by_event.get(&event).into_iter().flatten();
         markets.filter_map(|market| self.get(*market)).map(|market| market.exposure(account)).sum()
     }

@@ -10,7 +10,7 @@ use crate::domain::{
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Matches {
     pub known: Buckets<EventId, Match>,
-    /// The last market from before [`Rules::selection_ids`].
+    /// The last market from before `Rules::selection_ids`.
     pub last_old_market: Option<MarketId>,
 }
 
@@ -19,7 +19,7 @@ impl Matches {
         self.known.get(&market.definition().event)?.scored(market.id())
     }
 
-    /// Tells the market's runners that the score has [ruled out](crate::domain::matches::Rule::rules_out).
+    /// Tells the market's runners that the score has [ruled out](super::Rule::rules_out).
     pub(crate) fn ruled_out(&self, market: &Market) -> impl Fn(RunnerId) -> bool {
         let known = self.known.get(&market.definition().event);
         let rule = known.and_then(|known| Some((&known.scored(market.id())?.rule, known.board)));

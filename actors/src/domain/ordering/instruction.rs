@@ -192,7 +192,7 @@ impl Instruction {
 pub struct Fund {
     pub instruction: Instruction,
     pub admission: Admission,
-    /// Starts at 1. [`Effect::OrderPending`] reports an attempt that fell short.
+    /// Starts at 1. `Effect::OrderPending` reports an attempt that fell short.
     pub attempt: u8,
     /// What the wallet is to pay. It may be zero [from format 8 on](crate::domain::rules::Rules::funding_of_nothing).
     pub amount: Minor,

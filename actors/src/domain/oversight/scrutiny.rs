@@ -2,15 +2,11 @@
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Review, payment_of};
+use super::Review;
 use crate::domain::{
     command::{AdminCommand, Command},
-    corrections::check_correction,
-    customers::{
-        person::Identity,
-        protection::ProtectionChange::{Exclude, TimeOut},
-    },
-    lifecycle::{amount_at_stake, require_no_proposal, require_own_names},
+    customers::person::Identity,
+    lifecycle::{amount_at_stake, require_own_names},
     listing::{catalogue::MarketUpdate, events::Event},
     market::Market,
     matches::{MatchAction, MatchCall},
@@ -20,7 +16,7 @@ use crate::domain::{
     wallet::check_amount,
 };
 
-const ALWAYS_TRADER: Scrutiny = Scrutiny::Always(Role::Trader);
+pub(super) const ALWAYS_TRADER: Scrutiny = Scrutiny::Always(Role::Trader);
 
 impl Review<'_> {
     /// The role whose approval the command needs, if any.
@@ -44,109 +40,7 @@ impl Review<'_> {
         }
     }
 
-    /// `None` if the policy lets the command run in any case. One that is certain to be refused takes no approver's time.
-    ///
-    /// No match here has a default arm, so every new act must state what it can move.
-    pub(crate) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
-        if !self.subjects.admin.binds(actor) {
-            return None;
-        }
-        let is_staff = supervised_staff(self.base, actor).is_some();
-        let is_bounded = is_staff && self.base.rules.bounded_acts;
-        let exposing =
-            |id: &MarketId, exposes: &dyn Fn(&Market) -> bool| self.exposing(&[*id], exposes).filter(|_| is_bounded);
-        match command {
-            // The second person who approves a withdrawal, and the provider, move what has been counted here.
-            Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => {
-                // An amount that will be refused must not count against the actor's other acts meanwhile.
-                let (account, direction, amount) = payment_of(command)?;
-                check_amount(amount).ok().map(|_| Scrutiny::Payment(account, direction, amount))
-            }
-            Command::Settle { market, result, .. } | Command::Resettle { market, result, .. }
-                if let Some(pending) = self.subjects.lifecycle.pending.get(market) =>
-            {
-                (self.base.markets.get(*market)?.first_result(result.clone()).ok()? != pending.result)
-                    .then_some(ALWAYS_TRADER)
-            }
-            // Removing a runner voids its bets, and cannot be undone.
-            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
-                Some(Scrutiny::Market(*market, amount_at_stake(self.base, &self.subjects.book, *market)?))
-            }
-            Command::Resettle { market, .. } => self.base.markets.get(*market).map(|_| ALWAYS_TRADER),
-            // It ends the time in which a wrong result can be corrected.
-            Command::Finalise { market } => {
-                let market = self.base.markets.get(*market).filter(|_| is_bounded)?;
-                let is_possible = market.settlement() > 0 && !market.finalised();
-                (is_possible && require_no_proposal(self.base, self.approvals, market.id()).is_ok())
-                    .then_some(ALWAYS_TRADER)
-            }
-            Command::Correct(correction) => {
-                check_correction(self.base, &self.subjects.book, correction).ok().map(|_| Scrutiny::Always(Role::Risk))
-            }
-            Command::UpdateMarket { market, update, .. } => {
-                self.scrutiny_of_update(self.base.markets.get(*market).filter(|_| is_staff)?, update, is_bounded)
-            }
-            Command::PutEvent { event, .. } => self.scrutiny_of_name(event).filter(|_| is_bounded),
-            Command::Open { market } => exposing(market, &|market| self.reopens_revealed(now, market)),
-            Command::TurnInPlay { market, bet_delay_s } => {
-                exposing(market, &|market| hastens(now, market, Some(*bet_delay_s)))
-            }
-            Command::Reconcile { market } => exposing(market, &|market| hastens(now, market, None)),
-            // It cannot be undone in play, so it also exposes all the money that comes later.
-            Command::SetDelayRules { market, rules }
-                if !rules.firm && self.base.markets.get(*market)?.delay_rules().firm =>
-            {
-                let market = self.base.markets.get(*market).filter(|_| is_bounded)?;
-                (!market.in_play() && market.status() != MarketStatus::Closed).then_some(ALWAYS_TRADER)
-            }
-            Command::SetDelayRules { market, rules } => {
-                exposing(market, &|market| rules.fill_or_kill && !market.delay_rules().fill_or_kill)
-            }
-            Command::Match { call, .. } => self.scrutiny_of_match(now, call, is_bounded),
-            Command::Sportsbook(command) => self.scrutiny_of_book(actor, command, is_bounded).filter(|_| is_staff),
-            // A lower commission applies to all of the account's future winnings.
-            Command::SetDiscount { account, discount_bp, .. } => (is_staff
-                && *discount_bp > self.base.wallets.get(*account)?.discount_bp)
-                .then_some(Scrutiny::Always(Role::Payments)),
-            // These two cannot be shortened, and staff can only tighten the others.
-            Command::Protect { account, change } => {
-                let is_lasting =
-                    is_staff && matches!(change, TimeOut { .. } | Exclude { .. }) && change.validate().is_ok();
-                self.base.wallets.get(*account).filter(|_| is_lasting).map(|_| Scrutiny::Always(Role::Risk))
-            }
-            Command::Admin(command) => command.role().filter(|_| self.needs_second(now, command)).map(Scrutiny::Always),
-            // Nothing is at stake yet, and customers see a market's terms before they bet.
-            Command::CreateAccount { .. }
-            | Command::CreateMarket { .. }
-            | Command::CreateMarketWith { .. }
-            | Command::CreateFirmMarket { .. } => None,
-            // These only stop or limit betting, and can be undone.
-            Command::Suspend { .. } | Command::SetCap { .. } => None,
-            // These are not acts.
-            Command::Fund(_)
-            | Command::Heartbeat { .. }
-            | Command::RenewHeartbeat { .. }
-            | Command::CancelEverywhere { .. }
-            | Command::Execute { .. }
-            | Command::Amend(_)
-            | Command::Cancel { .. }
-            | Command::CancelAll { .. }
-            | Command::SetPersistence { .. }
-            | Command::Marker { .. }
-            | Command::Raise { .. }
-            | Command::TrimJournal { .. }
-            | Command::Step
-            | Command::Login(_)
-            | Command::By(_)
-            | Command::Resting { .. }
-            | Command::Tested { .. }
-            | Command::Decide(_)
-            | Command::OpenCase { .. }
-            | Command::OpenLog { .. } => None,
-        }
-    }
-
-    fn needs_second(&self, now: Stamp, command: &AdminCommand) -> bool {
+    pub(super) fn needs_second(&self, now: Stamp, command: &AdminCommand) -> bool {
         use AdminCommand as A;
         match *command {
             // Restricting an account or revoking a key must not wait.
@@ -181,7 +75,7 @@ impl Review<'_> {
     }
 
     /// For an act that lays some of these markets open to such a person. They count together, under the first.
-    fn exposing(&self, markets: &[MarketId], exposes: impl Fn(&Market) -> bool) -> Option<Scrutiny> {
+    pub(super) fn exposing(&self, markets: &[MarketId], exposes: impl Fn(&Market) -> bool) -> Option<Scrutiny> {
         let markets = markets.iter().filter_map(|id| self.base.markets.get(*id));
         let trading = markets.filter(|market| matches!(market.status(), MarketStatus::Open | MarketStatus::Suspended));
         together(trading.filter(|market| exposes(market)).map(|market| (market.id(), self.amount_exposed(market))))
@@ -193,14 +87,19 @@ impl Review<'_> {
         self.base.matches.known.get(&event).is_some() && markets.any(|market| market.status() != MarketStatus::Inactive)
     }
 
-    fn reopens_revealed(&self, now: Stamp, market: &Market) -> bool {
+    pub(super) fn reopens_revealed(&self, now: Stamp, market: &Market) -> bool {
         self.subjects.lifecycle.revealed.contains(&market.id())
             && self.subjects.lifecycle.require_may_open(self.base, self.approvals, now, market.id()).is_ok()
     }
 
     /// With swapped names, an honest person would settle on the wrong runner. With a later start, the market takes bets
     /// after the real one.
-    fn scrutiny_of_update(&self, market: &Market, update: &MarketUpdate, is_bounded: bool) -> Option<Scrutiny> {
+    pub(super) fn scrutiny_of_update(
+        &self,
+        market: &Market,
+        update: &MarketUpdate,
+        is_bounded: bool,
+    ) -> Option<Scrutiny> {
         let (id, old) = (market.id(), market.definition());
         require_own_names(self.base, id, update).ok()?;
         let renames_event = update.event_name.as_ref().is_some_and(|name| *name != old.event_name);
@@ -215,7 +114,7 @@ impl Review<'_> {
     }
 
     /// Customers see their bets under the event's name.
-    fn scrutiny_of_name(&self, new: &Event) -> Option<Scrutiny> {
+    pub(super) fn scrutiny_of_name(&self, new: &Event) -> Option<Scrutiny> {
         let markets = self.base.markets.markets_in(new.event).ok()?.iter().filter_map(|id| self.base.markets.get(*id));
         let recorded = self.base.markets.events.get(&new.event).map(|old| &old.name);
         let mut renamed = markets.filter(|market| *recorded.unwrap_or(&market.definition().event_name) != new.name);
@@ -228,7 +127,7 @@ impl Review<'_> {
         }))
     }
 
-    fn scrutiny_of_match(&self, now: Stamp, call: &MatchCall, is_bounded: bool) -> Option<Scrutiny> {
+    pub(super) fn scrutiny_of_match(&self, now: Stamp, call: &MatchCall, is_bounded: bool) -> Option<Scrutiny> {
         let (event, markets) =
             (call.event, self.base.markets.markets_in(call.event).ok().filter(|_| is_bounded).unwrap_or_default());
         match call.action {
@@ -282,7 +181,7 @@ impl Review<'_> {
     }
 
     /// A trader's prices can give an accomplice all that the offer's limits allow, even with a true result.
-    fn scrutiny_of_book(&self, actor: Actor, command: &BookCommand, is_bounded: bool) -> Option<Scrutiny> {
+    pub(super) fn scrutiny_of_book(&self, actor: Actor, command: &BookCommand, is_bounded: bool) -> Option<Scrutiny> {
         let within_limits = |id, offer: &Offer| {
             Some((id, offer.validate().ok().and(self.base.markets.get(id)).map(|market| most_risk(market, offer))?))
         };
@@ -378,7 +277,7 @@ fn shifts_start(market: &Market, start: Option<u64>) -> bool {
 }
 
 /// Whether the act shortens the bet delay, or fixes the starting prices before the start.
-fn hastens(now: Stamp, market: &Market, bet_delay_s: Option<u16>) -> bool {
+pub(super) fn hastens(now: Stamp, market: &Market, bet_delay_s: Option<u16>) -> bool {
     let old = market.definition();
     bet_delay_s.is_some_and(|new| new < old.bet_delay_s)
         || market.has_orders_for_auction() && old.start.is_some_and(|start| start > now)

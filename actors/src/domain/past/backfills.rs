@@ -18,7 +18,7 @@ use crate::domain::{
 };
 
 /// The first half of a raise. It stores what the new rules expect, and then puts them in force.
-pub(crate) fn backfill(base: &mut Base, subjects: &mut Subjects, now: Stamp, rules: &'static Rules) {
+pub(super) fn backfill(base: &mut Base, subjects: &mut Subjects, now: Stamp, rules: &'static Rules) {
     let before = base.rules;
     let gains = |flag: fn(&Rules) -> bool| flag(rules) && !flag(before);
     if gains(|rules| rules.answers_by_market) {
@@ -46,7 +46,7 @@ pub(crate) fn backfill(base: &mut Base, subjects: &mut Subjects, now: Stamp, rul
 }
 
 /// The second half, for the migrations that write records or send messages.
-pub(crate) fn adopt_rules(turn: &mut (impl lifecycle::Host + staff::Host), subjects: &mut Subjects, before: &Rules) {
+pub(super) fn adopt_rules(turn: &mut (impl lifecycle::Host + staff::Host), subjects: &mut Subjects, before: &Rules) {
     let rules = turn.rules;
     let gains = |flag: fn(&Rules) -> bool| flag(rules) && !flag(before);
     if gains(|rules| rules.staff_safeguards) {
@@ -138,7 +138,7 @@ fn follow_scores_again(base: &mut Base, corrections: &Corrections) {
     Vec::from_iter(right.map(|(market, _)| market.id())).into_iter().for_each(|id| base.follow_score(id));
 }
 
-pub(crate) fn date_ceilings(base: &Base, book: &mut Sportsbook) {
+fn date_ceilings(base: &Base, book: &mut Sportsbook) {
     for id in book.listings.iter().map(|(id, _)| *id).collect::<Vec<_>>() {
         book.listing_mut(base, id).supplement.ceilings_epoch = base.markets.get(id).map_or(0, Market::trading_epoch);
     }

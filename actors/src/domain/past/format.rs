@@ -4,7 +4,7 @@
 //! and changes through [`Command::Raise`](crate::domain::command::Command::Raise), which is proposed only after every node
 //! reports support for the new format. Until then a newer release encodes and behaves as the older one does.
 
-use crate::domain::{command::Message, corrections::CorrectionMessage, rules::Rules, sportsbook::BookMessage};
+use crate::domain::rules::Rules;
 
 /// The format of a new cell.
 pub const FIRST: u16 = stakehold_raft::host::formats::FIRST;
@@ -108,18 +108,4 @@ pub(crate) fn too_new(format: u16, max_format: u16) -> String {
         "this cell has format {format}, and this node knows formats up to {max_format}: run the newer program here, \
          or take `format` out of its configuration"
     )
-}
-
-/// The format to which a message raises its receiver. The sender has it, so every node knows it.
-pub(crate) fn of_message(message: &Message) -> Option<u16> {
-    match message {
-        Message::Oversight(_) => Some(STAFF_SAFEGUARDS),
-        Message::Sportsbook(message) if matches!(**message, BookMessage::Ask { .. } | BookMessage::OutcomeWith(..)) => {
-            Some(BOOK_SAFEGUARDS)
-        }
-        Message::Correction(message) if matches!(**message, CorrectionMessage::VoidLegs { .. }) => {
-            Some(EXACT_CORRECTIONS)
-        }
-        _ => None,
-    }
 }

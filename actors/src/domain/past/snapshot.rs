@@ -10,14 +10,14 @@
 //! verdicts
 //! number of markets, then for each:
 //!   id, market, funding
-//!   supplement                                         format 12
+//!   safeguards                                         format 12
 //!   stakes of sliced matches, trail of the holds       format 13
 //!   verdicts                                           format 3
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
-//!   extension, detail tree, filing state               format 11
-//!   extension of the copy that is being archived       format 11
-//!   its supplement, before that                        format 12
+//!   details, detail tree, filing state                 format 11
+//!   details of the copy that is being archived         format 11
+//!   its safeguards, before that                        format 12
 //! interruptions                                        format 10
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
@@ -39,6 +39,7 @@
 //! safeguards, tallies, feeds' timeouts                 format 13
 //! lost withdrawals, markets' news                      format 13
 //! pending results, revealed markets, tickets' stakes   format 13
+//! moved matches, last market with old selection ids    format 13
 //! buckets of links, key recoveries, notices; unlinked  format 13
 //! ```
 //!
@@ -54,7 +55,6 @@ use stakehold_raft::{CellId, Cells, limit, machine::Chunks, plain::ReadError};
 use super::format;
 use crate::domain::{
     base::Base,
-    cell::Cell,
     containers::{
         buckets::Buckets,
         encoding::{encode, take},
@@ -95,8 +95,6 @@ fn split_chunk(bytes: Vec<u8>) -> Vec<Vec<u8>> {
     if bytes.len() <= most { vec![bytes] } else { bytes.chunks(most).map(<[u8]>::to_vec).collect() }
 }
 
-impl Cell {}
-
 /// One part after the other. Each is encoded only when its turn comes.
 struct Parts<'a>(Vec<Chunks<'a>>);
 
@@ -120,7 +118,7 @@ pub(crate) fn chunks(State { format, base, recorder, approvals, subjects }: &Sta
     let Base { rules, ledger, wallets, debts, markets, matches, verdicts, .. } = base;
     let Subjects { customers, admin, payments, book, lifecycle, corrections } = subjects;
     let mut parts = Parts(Vec::new());
-    let ids = (base.id, base.cells, base.accounts_per_step, markets.numbered, markets.orders);
+    let ids = (base.id, base.cells, base.accounts_per_step, markets.last_market, markets.last_order);
     let head =
         (ids, &markets.by_event, &base.deadlines, &ledger.audits, ledger.posted, ledger.measured, &ledger.journal);
     parts.value(*format == format::FIRST, (VERSION_PLAIN, head));
@@ -232,7 +230,7 @@ pub(crate) fn read(bytes: &[u8], own: &State, max_format: u16) -> Result<State, 
 /// From the numbers in the head to the flags.
 fn read_base(bytes: &mut &[u8], State { base, recorder, subjects, .. }: &mut State) -> Result<(), Box<dyn Error>> {
     let Base { rules, ledger, wallets, markets, verdicts, .. } = base;
-    (markets.numbered, markets.orders, markets.by_event, base.deadlines) = take(bytes)?;
+    (markets.last_market, markets.last_order, markets.by_event, base.deadlines) = take(bytes)?;
     (ledger.audits, ledger.posted, ledger.measured, ledger.journal) = take(bytes)?;
     *wallets = Wallets::read(bytes)?;
     if rules.cancels_everywhere {

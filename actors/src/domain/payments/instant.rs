@@ -3,12 +3,11 @@
 //! An operator's payout job may watch for such withdrawals. It would pay those that staff pay a second time, so the cell
 //! remembers whether it has had any.
 
-use crate::domain::base::Transfer;
 use std::collections::BTreeSet;
 
 use super::{Host, PaymentKind, Payments};
 use crate::domain::{
-    base::{Base, WalletCall},
+    base::{Base, Transfer, WalletCall},
     customers::{Customers, notices::Notice},
     ledger::Account,
     retries::references::Key,
@@ -19,7 +18,7 @@ use crate::domain::{
 
 impl Payments {
     pub(crate) fn has_unpaid_withdrawals(&self, base: &Base) -> Option<bool> {
-        (base.rules.unpaid_withdrawals).then_some(self.has_unpaid_withdrawals)
+        base.rules.unpaid_withdrawals.then_some(self.has_unpaid_withdrawals)
     }
 
     /// The answer for an older format. Verdicts do not say who asked, so the operator's withdrawals count too.

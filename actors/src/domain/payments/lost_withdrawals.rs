@@ -1,12 +1,11 @@
 //! The instant withdrawals that a restore has lost. Their money is back in the wallet and may also be in the customer's
 //! bank, so the account's withdrawals are held until each is booked again or dismissed.
 
-use crate::domain::base::Transfer;
 use std::sync::Arc;
 
 use super::{Host, PaymentKind, Payments};
 use crate::domain::{
-    base::WalletCall,
+    base::{Transfer, WalletCall},
     ledger::Account,
     types::{AccountId, Minor, Reference, Refusal},
     wallet::{statement::LineKind, views::WalletReceipt},

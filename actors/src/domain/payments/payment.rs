@@ -38,13 +38,13 @@ impl PaymentStatus {
 /// two leaders at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
-    /// Commit [`PaymentCommand::Send`](crate::domain::payments::PaymentCommand::Send).
+    /// Commit [`PaymentCommand::Send`](super::PaymentCommand::Send).
     Send,
     /// Ask the provider to create the payment, with its id as the idempotency key.
     Create,
     /// Ask the provider to cancel the deposit.
     Cancel,
-    /// Commit [`PaymentCommand::Abandon`](crate::domain::payments::PaymentCommand::Abandon).
+    /// Commit [`PaymentCommand::Abandon`](super::PaymentCommand::Abandon).
     Abandon,
     /// Fetch the payment, and never create it.
     Fetch,

@@ -2,9 +2,8 @@
 //! the new state are due.
 
 use super::{Facts, Holder, Host, NewPayment, Payment, PaymentKind, Payments};
-use crate::domain::base::Transfer;
 use crate::domain::{
-    base::Base,
+    base::{Base, Transfer},
     customers::{
         Customers,
         cases::{Finding, Rule, Subject},
@@ -117,7 +116,7 @@ impl Payments {
     }
 
     fn post_withdrawal(&mut self, turn: &mut impl Host, customers: &mut Customers, before: Holder, payment: &Payment) {
-        let (now, call, amount) = (turn.now(), &payment.call, payment.call.amount);
+        let (call, amount) = (&payment.call, payment.call.amount);
         let payout = Account::Payout(call.id.account);
         let provider = if payment.is_by_staff() { Account::External } else { Account::Provider(call.provider) };
         let kind = match (before, payment.holder()) {

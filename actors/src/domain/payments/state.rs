@@ -35,7 +35,7 @@ impl Keyed for PaymentNumber {
 /// What a payment has gained since its encoding was fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Mark {
-    /// A deposit has had a [revision](crate::domain::payments::PaymentCommand::Revise).
+    /// A deposit has had a [revision](super::PaymentCommand::Revise).
     Revised,
     /// Who pays or has paid a withdrawal, and the reference of the claim.
     Claimed(Actor, Reference),

@@ -105,7 +105,7 @@ pub struct PublicTrade {
     pub price: u32,
     pub size: Minor,
     pub at: u64,
-    /// With market and runner, the [id of the match](crate::domain::reads::fills::Fill::position).
+    /// With market and runner, the [id of the match](super::fills::Fill::position).
     pub position: u32,
     /// That of the delta which carried the trade.
     pub sequence: u64,

@@ -1,6 +1,6 @@
-//! Read models: what clients see of accounts, markets and results.
+//! Read models: what clients see of markets and results.
 //!
-//! - [`views`]: accounts, markets and feed deltas.
+//! - [`views`]: markets and feed deltas. [`fills`]: matches. [`outcome`], [`corrections`]: what the subjects read.
 //! - [`market_data`], [`tape`]: positions, depth, price history and trades.
 //! - [`cleared`], [`bet_result`]: results in settled markets.
 

@@ -2,10 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{
-    sportsbook::LegResult,
-    types::{MarketResult, RunnerId},
-};
+use crate::domain::types::{MarketResult, RunnerId};
 
 /// What tickets need to know of a market besides its [`Outcome`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,16 +21,4 @@ pub struct Outcome {
     pub deducted: u32,
     pub result: Option<MarketResult>,
     pub is_final: bool,
-}
-
-impl Outcome {
-    /// `None` while it is unknown.
-    pub fn result_of(&self, runner: RunnerId) -> Option<LegResult> {
-        if self.removed.contains(&runner) {
-            return Some(LegResult::Void);
-        }
-        let MarketResult::Fractions(shares) = self.result.as_ref()? else { return Some(LegResult::Void) };
-        // A result names every runner that was not removed.
-        shares.iter().find(|(id, _)| *id == runner).map(|(_, share)| LegResult::Ran(*share))
-    }
 }

@@ -45,7 +45,7 @@ pub struct RunnerView {
     pub matched: Minor,
 }
 
-/// One change of a market in a feed. Applying deltas in order to a [`BookView`] reproduces the book exactly. `sequence`
+/// One change of a market in a feed. Applying deltas in order to a `BookView` reproduces the book exactly. `sequence`
 /// increases by one per delta.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketDelta {

@@ -1,4 +1,4 @@
-//! Deduplication of repeated calls: [`references`] stores their verdicts, and [`content`] identifies them.
+//! Deduplication of repeated calls: [`references`] stores their verdicts.
 
 mod list;
 pub mod references;

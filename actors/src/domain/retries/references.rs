@@ -219,7 +219,7 @@ pub enum Known {
 
 #[derive(Clone, Debug, Default)]
 pub struct References {
-    pub(crate) list: List,
+    pub(super) list: List,
     index: Index<Key>,
     /// Not part of [`chunks`](Self::chunks): the snapshot stores them separately.
     pub(crate) refusals: Refusals,

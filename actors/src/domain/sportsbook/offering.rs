@@ -13,7 +13,7 @@ impl Sportsbook {
     pub(super) fn set_offer(&mut self, base: &Base, id: MarketId, offer: Option<Offer>) -> Result<(), Refusal> {
         let market = base.markets.unsettled_market(id)?;
         offer.iter().try_for_each(|offer| check_offer(base, id, offer))?;
-        let epoch = (base.rules.book_safeguards).then_some(market.trading_epoch());
+        let epoch = base.rules.book_safeguards.then_some(market.trading_epoch());
         let is_raised =
             offer.as_ref().is_some_and(|new| self.offer_in(id).is_none_or(|old| new.raises_a_limit_of(old)));
         let ends_feed = is_raised && base.rules.bounded_acts;

@@ -5,8 +5,8 @@ use super::{
     Exposure, Host, Leg, LiveTicket, Sportsbook, TicketStatus,
     money::{collect_return, pay_ticket},
 };
-use crate::domain::base::Base;
 use crate::domain::{
+    base::Base,
     deadlines::Deadline,
     ledger::Account,
     reads::outcome::{Outcome, Race},

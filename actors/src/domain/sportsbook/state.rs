@@ -110,7 +110,7 @@ impl Sportsbook {
         self.tickets.live.iter().filter(|(_, live)| live.is_at_risk).map(|(_, live)| &live.ticket)
     }
 
-    /// Restores [`Wallet::in_tickets`], which a snapshot does not store.
+    /// Restores `Wallet::in_tickets`, which a snapshot does not store.
     pub(crate) fn count_stakes(&self, wallets: &mut Wallets) {
         for ticket in self.at_risk() {
             wallets.change(ticket.account, |wallet| wallet.in_tickets += ticket.stake);

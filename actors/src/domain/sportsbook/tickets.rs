@@ -14,7 +14,7 @@ use crate::domain::{
     ordering::batch::BatchRefusal,
     reads::outcome::{Outcome, Race},
     trading::deductions::DEDUCTION_MAX,
-    types::{AccountId, MarketId, Minor, Reference, Refusal, TicketId},
+    types::{AccountId, MarketId, MarketResult, Minor, Reference, Refusal, RunnerId, TicketId},
 };
 
 #[derive(Clone, Debug, Default)]
@@ -164,14 +164,25 @@ impl Tickets {
             let outcome = self.outcome(leg.market);
             // This cell may not have been told of the removals before the reservation.
             leg.deduction = outcome.deducted.saturating_sub(*before).min(DEDUCTION_MAX.into()) as u8;
-            leg.win = if live.void_legs >> at & 1 == 1 { Some(LegResult::Void) } else { outcome.result_of(leg.runner) };
+            leg.win =
+                if live.void_legs >> at & 1 == 1 { Some(LegResult::Void) } else { result_of(outcome, leg.runner) };
             leg.place = leg.each_way.and_then(|terms| match leg.win {
                 Some(LegResult::Void) => leg.win,
-                _ => self.outcome(terms.place_market).result_of(leg.runner),
+                _ => result_of(self.outcome(terms.place_market), leg.runner),
             });
         }
         for (leg, terms) in live.ticket.legs.iter_mut().zip(live.booking.iter().flat_map(Booking::terms)) {
             terms.update(leg, &self.watches.get(&leg.market).expect("it was read above").race);
         }
     }
+}
+
+/// `None` while it is unknown.
+fn result_of(outcome: &Outcome, runner: RunnerId) -> Option<LegResult> {
+    if outcome.removed.contains(&runner) {
+        return Some(LegResult::Void);
+    }
+    let MarketResult::Fractions(shares) = outcome.result.as_ref()? else { return Some(LegResult::Void) };
+    // A result names every runner that was not removed.
+    shares.iter().find(|(id, _)| *id == runner).map(|(_, share)| LegResult::Ran(*share))
 }

@@ -117,7 +117,7 @@ impl Sportsbook {
         Some(self.tickets.holders.get(&account)?.filed.page(before, limit))
     }
 
-    /// As [`Cell::final_tickets`], for one ticket.
+    /// As [`Self::final_tickets`], for one ticket.
     pub fn final_ticket(&self, account: AccountId, id: TicketId) -> Option<TicketSearch> {
         Some(self.tickets.holders.get(&account)?.filed.find(id))
     }

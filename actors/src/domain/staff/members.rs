@@ -93,7 +93,7 @@ impl AdminState {
         Ok(())
     }
 
-    /// Applies [`Message::Policy`]. An older snapshot format could not store it.
+    /// Applies `Message::Policy`. An older snapshot format could not store it.
     pub(crate) fn learn_policy(&mut self, base: &Base, policy: Policy) {
         if base.rules.admin {
             self.policy = policy;

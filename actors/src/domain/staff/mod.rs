@@ -1,6 +1,6 @@
 //! Staff and service keys, their roles, and the policy that binds them.
 //!
-//! The [home cell](crate::domain::types::HOME) has the staff, and sends the policy to all other cells.
+//! The [home cell](super::types::HOME) has the staff, and sends the policy to all other cells.
 
 mod members;
 mod policy;

@@ -1,4 +1,4 @@
-//! What binds staff beside the [`Policy`](crate::domain::staff::Policy), and the count of each person's acts over all cells.
+//! What binds staff beside the [`Policy`](super::Policy), and the count of each person's acts over all cells.
 //!
 //! Before a cell's leader proposes an act that counts towards a threshold, it has [`HOME`](crate::domain::types::HOME) store a
 //! [`Claim`], and brings the resulting [`Allowance`] to its cell. The cell then reports what it has counted, which ends

@@ -62,5 +62,5 @@ impl AdminState {
 /// Some rules do not bind the operator's token, which can bet for any account.
 pub(crate) fn supervised_staff(base: &Base, actor: Actor) -> Option<StaffId> {
     let Actor::Staff(staff) = actor else { return None };
-    (base.rules.oversight_safeguards).then_some(staff)
+    base.rules.oversight_safeguards.then_some(staff)
 }

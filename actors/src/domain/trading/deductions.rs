@@ -44,3 +44,30 @@ pub(crate) fn deductions(factors: &[u32]) -> u8 {
     });
     each.sum::<u32>().min(DEDUCTION_MAX.into()) as u8
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_deduction_follows_the_price_of_the_factor() {
+        for (factor, percent) in
+            [(0, 0), (6_662, 0), (6_663, 5), (25_000, 25), (50_000, 45), (50_001, 50), (99_999, 90)]
+        {
+            assert_eq!(deduction(factor), percent, "factor {factor}");
+        }
+    }
+
+    #[test]
+    fn a_later_withdrawal_is_priced_in_the_market_of_the_bet() {
+        for (factors, percent) in [
+            (&[50_000, 50_000][..], 45 + 25),
+            (&[25_000, 66_667], 25 + 45),
+            // The first takes nothing itself, and still makes the second a 2.10 and not a 2.00.
+            (&[5_000, 50_001], 45),
+            (&[80_000, 80_000], 90),
+        ] {
+            assert_eq!(deductions(factors), percent, "{factors:?}");
+        }
+    }
+}

@@ -10,7 +10,7 @@ pub struct BookView {
     pub market: MarketId,
     pub status: MarketStatus,
     pub in_play: bool,
-    /// The [`MarketDelta::sequence`] of the last change that this view includes.
+    /// The `MarketDelta::sequence` of the last change that this view includes.
     pub sequence: u64,
     pub runners: Vec<RunnerBook>,
 }

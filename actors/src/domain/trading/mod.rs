@@ -4,6 +4,7 @@
 //! - [`cross`]: offers derived from the other runners. [`auction`]: the starting price.
 //! - [`position`]: an account's exposure. [`reserve`]: the margin that covers non-runners.
 //! - [`settlement`]: winnings, commission and reductions. [`lines`]: handicaps and goal lines.
+//! - [`depth`]: the offers in a book. [`deductions`]: Rule 4.
 
 pub(super) mod auction;
 pub mod book;

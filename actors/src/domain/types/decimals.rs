@@ -65,7 +65,7 @@ impl Decimals {
         }
     }
 
-    /// Makes this process display every [`Minor`](crate::domain::types::Minor) with these decimals. It is for a command
+    /// Makes this process display every [`Minor`](super::Minor) with these decimals. It is for a command
     /// that talks to one cluster. A node never calls it, so text that a cell stores is equal on all replicas.
     pub fn show(self) {
         SHOWN.store(self.0, Relaxed);

@@ -243,7 +243,7 @@ pub enum Persistence {
     #[default]
     Lapse,
     Persist,
-    /// Becomes a bet at the [starting price](crate::domain::ordering::starting_price), without a limit.
+    /// Becomes a bet at the [starting price](super::ordering::starting_price), without a limit.
     MarketOnClose,
 }
 

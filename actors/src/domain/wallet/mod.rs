@@ -21,7 +21,7 @@ use crate::domain::{
 
 /// The largest balance that a deposit may produce. Winnings may exceed it; 64 bits hold nine thousand times as much.
 pub const MAX_BALANCE: Minor = Minor(1_000_000_000_000_000);
-/// Longest name of an account, in characters; in bytes in the first [format](mod@crate::domain::past::format).
+/// Longest name of an account, in characters; in bytes in the first [format](mod@super::past::format).
 pub const MAX_NAME: usize = 128;
 
 /// An account's available balance, debt, settings and statement, and a record of its money in each market.

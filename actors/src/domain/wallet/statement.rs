@@ -237,7 +237,7 @@ mod tests {
             let (amount, none) = (Minor(at as i64), Minor::ZERO);
             let kind = LineKind::Deposit;
             statement.note(&Line { at, kind, amount, available: amount, owed: none, market: None, reference: None });
-            FILING.file(ACCOUNT, &mut statement, &mut trees, &mut history);
+            statement.file_excess(ACCOUNT, &mut trees, &mut history, FILING);
             assert!((3..=6).contains(&statement.resident()) || at < 3);
         }
         (statement, trees, history)

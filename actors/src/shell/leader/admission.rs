@@ -235,6 +235,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
+    use crate::domain::command::Command;
     use crate::domain::types::{AccountId, MarketId};
 
     #[test]

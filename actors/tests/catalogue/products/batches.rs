@@ -53,7 +53,7 @@ fn an_order_whose_condition_fails_in_its_turn_is_killed() {
     let placed = table.place(1, &[all.clone(), all, back, post_only(lay.clone()), lay]).unwrap();
     let sizes: Vec<_> = placed.iter().map(|order| (order.matched.0, order.cancelled.0)).collect();
     assert_eq!(sizes, [(400, 0), (0, 400), (0, 100), (0, 100), (0, 0)]);
-    assert_eq!(table.rig.cell().self_cancelled(table.id, placed[4].order), [placed[2].order]);
+    assert_eq!(table.rig.cell().markets().self_cancelled(table.id, placed[4].order), [placed[2].order]);
 }
 
 #[test]

@@ -32,7 +32,7 @@ fn worked_examples_give_their_legs_and_the_house_its_share() {
         for (winner, income) in house.iter().enumerate() {
             let parts: Vec<_> = (0..house.len()).map(|runner| u32::from(runner == winner)).collect();
             table.rig.settle(table.id, shares(&parts));
-            assert_eq!(table.rig.cell().cross_income(), *income);
+            assert_eq!(table.rig.cell().ledger().cross_income(), *income);
         }
     }
 }
@@ -78,7 +78,7 @@ fn own_orders_are_cancelled_only_if_a_step_passes_them() {
     let [ahead, behind] = [190, 200].map(|price| table.bet(1, limit(2, Back, price, 500)));
     let taker = table.bet(1, limit(1, Back, 600, 5_000));
     assert_eq!((table.fills(taker), table.view(behind).remaining), (vec![(600, 4_000)], Minor(500)));
-    assert_eq!(table.rig.cell().self_cancelled(table.id, taker), [ahead]);
+    assert_eq!(table.rig.cell().markets().self_cancelled(table.id, taker), [ahead]);
 }
 
 #[test]
@@ -112,12 +112,12 @@ fn the_house_follows_a_dead_heat_a_void_and_a_correction() {
         let cell = table.rig.cell();
         let house = [Account::Cross, Account::Rounding].map(|account| cell.balances().remove(&account).unwrap_or(0));
         assert_eq!((house, i128::from(table.gain(1) + table.gain(2))), ([cross, rounding], -cross - rounding));
-        assert_eq!((cell.audit(audit).unwrap().sum(), cell.cross_income_at(1)), (0, 1));
+        assert_eq!((cell.audit(audit).unwrap().sum(), cell.ledger().cross_income_at(1)), (0, 1));
     }
     let before = table.rig.detail(taker);
     table.rig.ok(Command::Finalise { market: table.id });
     table.rig.drain();
-    assert_eq!((table.rig.detail(taker), table.rig.cell().cross_income()), (before, 2));
+    assert_eq!((table.rig.detail(taker), table.rig.cell().ledger().cross_income()), (before, 2));
 }
 
 #[test]

@@ -184,7 +184,11 @@ impl Run {
             });
             let net = |sum: i64| sum.div_euclid(winners.len() as i64);
             assert_eq!(ACCOUNTS.map(|account| table.gain(account)), sums.map(net), "seed {seed}");
-            assert_eq!(table.rig.cell().cross_income(), i128::from(net(-sums.iter().sum::<i64>())), "seed {seed}");
+            assert_eq!(
+                table.rig.cell().ledger().cross_income(),
+                i128::from(net(-sums.iter().sum::<i64>())),
+                "seed {seed}"
+            );
             // The correction in the next round then finds the market filed.
             if seed.is_multiple_of(4) && !table.market().is_filed() {
                 let before = crate::catalogue::filing::reads(&table.rig, table.id);

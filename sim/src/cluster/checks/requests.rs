@@ -579,8 +579,9 @@ impl Asked {
             let cell = there(books.cells, *market)?;
             let since = settled.last().max(Some(self.noting.get(&cell)?))?;
             let market = books.cell(cell).market(*market)?;
-            let holds_gains =
-                || books.cells.all().flat_map(|id| books.cell(id).debts()).any(|debt| debt.market == market.id());
+            let holds_gains = || {
+                books.cells.all().flat_map(|id| books.cell(id).debts().largest()).any(|debt| debt.market == market.id())
+            };
             Some(*since <= stamp && !market.settling() && !market.finalised() && !holds_gains())
         };
         self.settled.iter().find(|(market, settled)| left(market, settled) == Some(true)).map(|(market, _)| *market)

@@ -2,6 +2,10 @@
 
 use super::*;
 use crate::domain::market::SELF_CANCELS_MAX;
+use crate::domain::{
+    listing::options::{MarketOptions, NonRunners},
+    types::OrderId,
+};
 
 fn place(cell: &mut Cell, instruction: Instruction) -> OrderId {
     let command = fund(cell, instruction, 1_000);
@@ -62,8 +66,8 @@ fn an_order_remembers_the_first_own_orders_that_it_cancelled() {
         let lays: Vec<_> = (0..=SELF_CANCELS_MAX).map(|n| place(&mut cell, order(u, m, Side::Lay, 10, n))).collect();
         let [first, second] = ["a", "b"].map(|name| place(&mut cell, order(u, m, Side::Back, 10, name)));
         for cell in [&cell, &restored(&cell)] {
-            assert_eq!(cell.self_cancelled(m, first), &lays[..named]);
-            assert_eq!(cell.self_cancelled(m, second), []);
+            assert_eq!(cell.markets().self_cancelled(m, first), &lays[..named]);
+            assert_eq!(cell.markets().self_cancelled(m, second), []);
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Validation order, caps and market definitions.
 
 use super::*;
-use crate::domain::past::format::NEWEST;
 
 #[test]
 fn the_first_rule_that_is_broken_is_the_verdict() {
@@ -67,31 +66,35 @@ fn lays_that_gain_from_rounding_are_refused() {
     for (price, size) in [(12_000, 9), (12_000, 19), (5_000, 25)] {
         assert!(harness.market.exposure_with(&lay(price, size)).is_ok());
         assert_eq!(
-            harness.market.check_rounding(&lay(price, size), NEWEST),
+            harness.market.check_rounding(&lay(price, size), &Rules::ALL),
             Err(Refusal::InvalidProfitRatio),
             "{size} @ {price}"
         );
     }
     for (price, size) in [(12_000, 10), (12_000, 24), (5_000, 59), (120, 100)] {
-        assert_eq!(harness.market.check_rounding(&lay(price, size), NEWEST), Ok(()), "{size} @ {price}");
+        assert_eq!(harness.market.check_rounding(&lay(price, size), &Rules::ALL), Ok(()), "{size} @ {price}");
     }
     // The limit price is checked even without a match: 1.99 rounds to 1.
-    assert_eq!(harness.market.check_rounding(&lay(101, 199), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.market.check_rounding(&lay(101, 199), &Rules::ALL), Err(Refusal::InvalidProfitRatio));
     assert_eq!(
-        harness.market.check_rounding(&request(U, A, Side::Back, 101, 199), NEWEST),
+        harness.market.check_rounding(&request(U, A, Side::Back, 101, 199), &Rules::ALL),
         Ok(()),
         "that is the backer's loss"
     );
     let removed = OrderRequest { runner: RunnerId(99), ..lay(12_000, 9) };
-    assert_eq!(harness.market.check_rounding(&removed, NEWEST), Ok(()), "another check reports this");
+    assert_eq!(harness.market.check_rounding(&removed, &Rules::ALL), Ok(()), "another check reports this");
     let post_only = OrderRequest { post_only: true, ..lay(12_000, 9) };
     assert_eq!(
-        harness.market.check_rounding(&post_only, NEWEST),
+        harness.market.check_rounding(&post_only, &Rules::ALL),
         Err(Refusal::WouldMatch),
         "the earlier rule takes precedence"
     );
     for size in [i64::MIN, -5, 0, i64::MAX] {
-        assert_eq!(harness.market.check_rounding(&lay(12_000, size), NEWEST), Ok(()), "another check reports the size");
+        assert_eq!(
+            harness.market.check_rounding(&lay(12_000, size), &Rules::ALL),
+            Ok(()),
+            "another check reports the size"
+        );
     }
 }
 
@@ -104,16 +107,23 @@ fn a_remainder_cannot_move_to_a_price_that_gains_from_rounding() {
     };
     let rest = harness.lay(U, B, 200, 119);
     harness.back(V, B, 200, 100);
-    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
-    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 110), NEWEST), Err(Refusal::InvalidProfitRatio));
-    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 301), NEWEST), Ok(()), "another check reports this");
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), &Rules::ALL), Ok(()));
+    assert_eq!(
+        harness.market.check_rounding_of_move(&moved(&rest, 110), &Rules::ALL),
+        Err(Refusal::InvalidProfitRatio)
+    );
+    assert_eq!(
+        harness.market.check_rounding_of_move(&moved(&rest, 301), &Rules::ALL),
+        Ok(()),
+        "another check reports this"
+    );
 
     let rest = harness.lay(U, A, 105, 109);
     harness.back(V, A, 105, 100);
-    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), &Rules::ALL), Ok(()));
     harness.back(V, A, 110, 100);
     assert_eq!(
-        harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST),
+        harness.market.check_rounding_of_move(&moved(&rest, 300), &Rules::ALL),
         Err(Refusal::InvalidProfitRatio),
         "9 @ 1.10"
     );
@@ -123,8 +133,8 @@ fn a_remainder_cannot_move_to_a_price_that_gains_from_rounding() {
 fn a_minimum_stake_of_one_relaxes_the_rounding_check() {
     let harness = Harness::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
     let lay = |size| request(U, A, Side::Lay, 101, size);
-    assert_eq!(harness.market.check_rounding(&lay(199), NEWEST), Ok(()));
-    assert_eq!(harness.market.check_rounding(&lay(99), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.market.check_rounding(&lay(199), &Rules::ALL), Ok(()));
+    assert_eq!(harness.market.check_rounding(&lay(99), &Rules::ALL), Err(Refusal::InvalidProfitRatio));
 }
 
 #[test]

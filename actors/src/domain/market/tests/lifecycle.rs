@@ -97,7 +97,7 @@ fn states_refuse_what_they_do_not_allow() {
     assert_eq!(harness.market.open(&mut harness.out), Err(Refusal::MarketClosed));
     assert_eq!(harness.market.suspend(&mut harness.out), Err(Refusal::MarketClosed));
     assert_eq!(harness.market.turn_in_play(1, &mut harness.out), Err(Refusal::MarketClosed));
-    assert_eq!(harness.market.remove_runner(A, 0, &mut harness.out), Err(Refusal::MarketClosed));
+    assert_eq!(harness.market.remove_runner(&Rules::ALL, A, 0, &mut harness.out), Err(Refusal::MarketClosed));
     assert_eq!(harness.market.cancel(U, OrderId(1), None, &mut harness.out), Err(Refusal::MarketClosed));
     assert_eq!(harness.market.finalise(), Ok(()));
     assert_eq!(harness.market.finalise(), Ok(()), "idempotent");
@@ -119,7 +119,7 @@ fn a_market_survives_its_snapshot() {
     assert!(!harness.market.settlement_step(1, &mut harness.out));
     let bytes = postcard::to_vec(&harness.market).unwrap();
     let mut copy: Market = postcard::from_bytes(&bytes).unwrap();
-    copy.supplement = harness.market.clone();
+    copy.read_safeguards(&Rules::ALL, &mut &harness.market.write_safeguards(&Rules::ALL, Vec::new())[..]).unwrap();
     assert_eq!(copy, harness.market);
 }
 

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::{past::format, trading::ladder::Tick};
+use crate::domain::trading::ladder::Tick;
 
 fn with_policy(non_runners: NonRunners, definition: MarketDefinition) -> Harness {
     let mut harness = Harness::new(definition);
@@ -44,7 +44,7 @@ fn the_bound_by_scale_matches_the_worked_examples() {
         [((1000, 500), (2500, 200), 50), ((1000, 300), (1200, 250), 24), ((1000, 200), (1000, 300), 1000)]
     {
         let mut harness = Harness::new(definition(3));
-        harness.market.supplement_new(false);
+        harness.market.scales_reserve = harness.market.definition.winners == 1;
         harness.market.set_non_runners(NonRunners::Covered);
         harness.fill(U, V, A, back.1, back.0);
         harness.fill(V, U, A, lay.1, lay.0);
@@ -69,7 +69,7 @@ fn a_forecast_asks_for_what_the_orders_will_need() {
     harness.fill(U, V, A, 300, 1000);
     let orders = [request(U, A, Side::Lay, 400, 1500), request(U, B, Side::Back, 300, 700)];
     let mut forecast = Forecast::begin(&harness.market, U);
-    let shares = orders.each_ref().map(|order| forecast.add(&harness.market, order, format::NEWEST));
+    let shares = orders.each_ref().map(|order| forecast.add(&harness.market, order, &Rules::ALL));
     assert_eq!(shares, [Some(Minor(1500)), Some(Minor(700))]);
     for order in &orders {
         harness.submit(order).unwrap();
@@ -90,7 +90,7 @@ proptest! {
     ) {
         let mut harness = with_policy(NonRunners::Covered, MarketDefinition { winners, ..definition(5) });
         if is_new {
-            harness.market.supplement_new(false);
+            harness.market.scales_reserve = harness.market.definition.winners == 1;
         }
         for (kind, account, runner, price, size, factor) in steps {
             let (account, runner) = (AccountId(account), RunnerId(if kind == 0 { runner } else { 11 + runner % spread }));
@@ -123,7 +123,7 @@ proptest! {
             // A market is uncovered when it is deserialised.
             let mut copy: Market = postcard::from_bytes(&postcard::to_vec(&harness.market).unwrap()).unwrap();
             prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
-            copy.supplement = harness.market.clone();
+            copy.read_safeguards(&Rules::ALL, &mut &harness.market.write_safeguards(&Rules::ALL, Vec::new())[..]).unwrap();
             copy.set_non_runners(NonRunners::Covered);
             prop_assert_eq!(&copy, &harness.market);
         }

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
-    acts::{Act, ActKey, ActOutcome},
-    oversight::admin,
+    acts::{self, Act, ActKey, ActOutcome},
+    command,
     types::{Actor, Role},
 };
 use stakehold_raft::CellId;
@@ -69,8 +69,8 @@ pub struct Deed {
     pub detail: String,
 }
 
-impl From<admin::Deed> for Deed {
-    fn from(admin::Deed { action, account, market, staff, amount, reference, detail }: admin::Deed) -> Self {
+impl From<acts::Deed> for Deed {
+    fn from(acts::Deed { action, account, market, staff, amount, reference, detail }: acts::Deed) -> Self {
         Self {
             action,
             account: account.map(|account| account.0),
@@ -160,8 +160,8 @@ pub struct Approval {
     pub correction: Option<super::corrections::Correction>,
 }
 
-impl From<admin::Approval> for Approval {
-    fn from(approval: admin::Approval) -> Self {
+impl From<command::Approval> for Approval {
+    fn from(approval: command::Approval) -> Self {
         let (status, refusal) = status_and_refusal(approval.outcome);
         Self {
             approval: approval.id.0,

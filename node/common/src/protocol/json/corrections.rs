@@ -4,7 +4,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     corrections,
     reads::corrections::Bets,
+    reads::corrections::Hedge,
+    sportsbook::VoidedTicket,
     types::{AccountId, EventId, MarketId, OrderId, Reference, RunnerId, TicketId},
+    wallet::debts::Debt,
 };
 use utoipa::ToSchema;
 
@@ -223,8 +226,8 @@ pub struct CorrectionTicket {
     pub most: i64,
 }
 
-impl From<corrections::VoidedTicket> for CorrectionTicket {
-    fn from(corrections::VoidedTicket { ticket, stake, impact }: corrections::VoidedTicket) -> Self {
+impl From<VoidedTicket> for CorrectionTicket {
+    fn from(VoidedTicket { ticket, stake, impact }: VoidedTicket) -> Self {
         Self { ticket: ticket.0, account: impact.account.0, stake: stake.0, least: impact.least.0, most: impact.most.0 }
     }
 }
@@ -240,8 +243,8 @@ pub struct CorrectionHedge {
     pub counterparties: Vec<u64>,
 }
 
-impl From<corrections::Hedge> for CorrectionHedge {
-    fn from(corrections::Hedge { account, market, order, stake, counterparties }: corrections::Hedge) -> Self {
+impl From<Hedge> for CorrectionHedge {
+    fn from(Hedge { account, market, order, stake, counterparties }: Hedge) -> Self {
         let counterparties = counterparties.into_iter().map(|other| other.0).collect();
         Self { account: account.0, market: market.0, order: order.0, stake: stake.0, counterparties }
     }
@@ -293,8 +296,8 @@ pub struct CorrectionDebt {
     pub amount: i64,
 }
 
-impl From<corrections::Debt> for CorrectionDebt {
-    fn from(debt: corrections::Debt) -> Self {
+impl From<Debt> for CorrectionDebt {
+    fn from(debt: Debt) -> Self {
         Self { account: debt.account.0, market: debt.market.0, since: debt.since, amount: debt.left.0 }
     }
 }

@@ -1,7 +1,7 @@
 //! Results that rest before they pay, and those that contradict their score, as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::lifecycle::views as results;
+use stakehold_actors::domain::lifecycle;
 use utoipa::ToSchema;
 
 use super::{acts::ActActor, markets::ResultView};
@@ -19,9 +19,9 @@ pub struct PendingResult {
     pub stopped: bool,
 }
 
-impl From<results::PendingResult> for PendingResult {
+impl From<lifecycle::PendingResult> for PendingResult {
     fn from(
-        results::PendingResult { result, winners, given, seconds_left, is_contested, .. }: results::PendingResult,
+        lifecycle::PendingResult { result, winners, given, seconds_left, is_contested, .. }: lifecycle::PendingResult,
     ) -> Self {
         Self { result: result.into(), winners, given, seconds_left, stopped: is_contested }
     }
@@ -51,7 +51,7 @@ pub struct PendingMarket {
 }
 
 impl PendingMarket {
-    pub fn new(pending: results::PendingResult, can_confirm: bool) -> Self {
+    pub fn new(pending: lifecycle::PendingResult, can_confirm: bool) -> Self {
         let (market, giver, at_stake) = (pending.market.clone(), pending.giver.into(), pending.at_stake.0);
         let (event, event_name, name) = (market.event.0, market.event_name, market.name);
         Self {
@@ -78,8 +78,8 @@ pub struct WrongResult {
     pub winners: Vec<String>,
 }
 
-impl From<results::WrongResult> for WrongResult {
-    fn from(results::WrongResult { market, due, winners }: results::WrongResult) -> Self {
+impl From<lifecycle::WrongResult> for WrongResult {
+    fn from(lifecycle::WrongResult { market, due, winners }: lifecycle::WrongResult) -> Self {
         Self {
             market: market.market.0,
             event: market.event.0,

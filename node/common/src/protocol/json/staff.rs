@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     command::AdminCommand,
-    oversight::admin,
-    staff::{PAYOUT_REST_S, Policy as ApiPolicy, Safeguards, StaffView},
+    staff::{self, PAYOUT_REST_S, Policy as ApiPolicy, Safeguards, StaffView},
     types::{Minor, Role},
 };
 use utoipa::ToSchema;
@@ -80,8 +79,8 @@ pub struct ServiceKey {
     pub daily_threshold: Option<Minor>,
 }
 
-impl From<admin::ServiceKey> for ServiceKey {
-    fn from(admin::ServiceKey { key, name, roles, created, grant }: admin::ServiceKey) -> Self {
+impl From<staff::ServiceKey> for ServiceKey {
+    fn from(staff::ServiceKey { key, name, roles, created, grant }: staff::ServiceKey) -> Self {
         let (maker, revoked) = (key.maker().map(Into::into), grant.is_none());
         let (networks, expires) =
             grant.map(|grant| (network_texts(&grant.networks), grant.expires)).unwrap_or_default();

@@ -96,7 +96,7 @@ fn fix(books: &Books, market: MarketId, remedy: Remedy, pick: u64) -> Option<Fix
         }
         Remedy::Reprice => leg().map(|(ticket, leg)| Fix::Reprice { ticket, leg, price: *rng.pick(&[101, 275]) })?,
         Remedy::WriteOff => {
-            let debt = one_of(cells().flat_map(|cell| cell.debts()), pick)?;
+            let debt = one_of(cells().flat_map(|cell| cell.debts().largest()), pick)?;
             Fix::WriteOff { account: debt.account, market: debt.market }
         }
     })

@@ -1,13 +1,30 @@
-//! Describes a command for the record of acts. A deed holds no secret and no personal name, since the journal keeps it.
+//! Each command as an act: its description, the hash under which a rejection is stored, and the most that it can move.
+//!
+//! A deed holds no secret and no personal name, since the journal keeps it.
 
-use super::{guards::instant_withdrawal, new_payment};
+use stakehold_raft::machine::Stamp;
+
+use super::{
+    Review,
+    guards::instant_withdrawal,
+    new_payment, payment_of,
+    scrutiny::{ALWAYS_TRADER, hastens},
+};
 use crate::domain::{
     acts::Deed,
     base::{OperatorCall, WalletCall},
     command::Command,
+    corrections::check_correction,
+    customers::protection::ProtectionChange::{Exclude, TimeOut},
+    lifecycle::{amount_at_stake, require_no_proposal},
     listing::catalogue::MarketUpdate,
+    market::Market,
     rules::Rules,
-    types::{AccountId, MarketId, MarketResult, Minor, Reference, RunnerId, decimals::Decimals},
+    staff::{Scrutiny, supervised_staff},
+    types::{
+        AccountId, Actor, MarketId, MarketResult, MarketStatus, Minor, Reference, Role, RunnerId, decimals::Decimals,
+    },
+    wallet::check_amount,
 };
 
 /// `None` if the command is not an administrative one. A cell does not know the currency's decimals.
@@ -104,6 +121,110 @@ pub(crate) fn content_of(command: &Command) -> Option<u64> {
             call => WalletCall::Pay(call.flow, call.amount).content(),
         },
     })
+}
+
+impl Review<'_> {
+    /// `None` if the policy lets the command run in any case. One that is certain to be refused takes no approver's time.
+    ///
+    /// No match here has a default arm, so every new act must state what it can move.
+    pub(crate) fn scrutiny_of(&self, now: Stamp, actor: Actor, command: &Command) -> Option<Scrutiny> {
+        if !self.subjects.admin.binds(actor) {
+            return None;
+        }
+        let is_staff = supervised_staff(self.base, actor).is_some();
+        let is_bounded = is_staff && self.base.rules.bounded_acts;
+        let exposing =
+            |id: &MarketId, exposes: &dyn Fn(&Market) -> bool| self.exposing(&[*id], exposes).filter(|_| is_bounded);
+        match command {
+            // The second person who approves a withdrawal, and the provider, move what has been counted here.
+            Command::Deposit { .. } | Command::Withdraw { .. } | Command::Payment(_) => {
+                // An amount that will be refused must not count against the actor's other acts meanwhile.
+                let (account, direction, amount) = payment_of(command)?;
+                check_amount(amount).ok().map(|_| Scrutiny::Payment(account, direction, amount))
+            }
+            Command::Settle { market, result, .. } | Command::Resettle { market, result, .. }
+                if let Some(pending) = self.subjects.lifecycle.pending.get(market) =>
+            {
+                (self.base.markets.get(*market)?.first_result(result.clone()).ok()? != pending.result)
+                    .then_some(ALWAYS_TRADER)
+            }
+            // Removing a runner voids its bets, and cannot be undone.
+            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
+                Some(Scrutiny::Market(*market, amount_at_stake(self.base, &self.subjects.book, *market)?))
+            }
+            Command::Resettle { market, .. } => self.base.markets.get(*market).map(|_| ALWAYS_TRADER),
+            // It ends the time in which a wrong result can be corrected.
+            Command::Finalise { market } => {
+                let market = self.base.markets.get(*market).filter(|_| is_bounded)?;
+                let is_possible = market.settlement() > 0 && !market.finalised();
+                (is_possible && require_no_proposal(self.base, self.approvals, market.id()).is_ok())
+                    .then_some(ALWAYS_TRADER)
+            }
+            Command::Correct(correction) => {
+                check_correction(self.base, &self.subjects.book, correction).ok().map(|_| Scrutiny::Always(Role::Risk))
+            }
+            Command::UpdateMarket { market, update, .. } => {
+                self.scrutiny_of_update(self.base.markets.get(*market).filter(|_| is_staff)?, update, is_bounded)
+            }
+            Command::PutEvent { event, .. } => self.scrutiny_of_name(event).filter(|_| is_bounded),
+            Command::Open { market } => exposing(market, &|market| self.reopens_revealed(now, market)),
+            Command::TurnInPlay { market, bet_delay_s } => {
+                exposing(market, &|market| hastens(now, market, Some(*bet_delay_s)))
+            }
+            Command::Reconcile { market } => exposing(market, &|market| hastens(now, market, None)),
+            // It cannot be undone in play, so it also exposes all the money that comes later.
+            Command::SetDelayRules { market, rules }
+                if !rules.firm && self.base.markets.get(*market)?.delay_rules().firm =>
+            {
+                let market = self.base.markets.get(*market).filter(|_| is_bounded)?;
+                (!market.in_play() && market.status() != MarketStatus::Closed).then_some(ALWAYS_TRADER)
+            }
+            Command::SetDelayRules { market, rules } => {
+                exposing(market, &|market| rules.fill_or_kill && !market.delay_rules().fill_or_kill)
+            }
+            Command::Match { call, .. } => self.scrutiny_of_match(now, call, is_bounded),
+            Command::Sportsbook(command) => self.scrutiny_of_book(actor, command, is_bounded).filter(|_| is_staff),
+            // A lower commission applies to all of the account's future winnings.
+            Command::SetDiscount { account, discount_bp, .. } => (is_staff
+                && *discount_bp > self.base.wallets.get(*account)?.discount_bp)
+                .then_some(Scrutiny::Always(Role::Payments)),
+            // These two cannot be shortened, and staff can only tighten the others.
+            Command::Protect { account, change } => {
+                let is_lasting =
+                    is_staff && matches!(change, TimeOut { .. } | Exclude { .. }) && change.validate().is_ok();
+                self.base.wallets.get(*account).filter(|_| is_lasting).map(|_| Scrutiny::Always(Role::Risk))
+            }
+            Command::Admin(command) => command.role().filter(|_| self.needs_second(now, command)).map(Scrutiny::Always),
+            // Nothing is at stake yet, and customers see a market's terms before they bet.
+            Command::CreateAccount { .. }
+            | Command::CreateMarket { .. }
+            | Command::CreateMarketWith { .. }
+            | Command::CreateFirmMarket { .. } => None,
+            // These only stop or limit betting, and can be undone.
+            Command::Suspend { .. } | Command::SetCap { .. } => None,
+            // These are not acts.
+            Command::Fund(_)
+            | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::CancelEverywhere { .. }
+            | Command::Execute { .. }
+            | Command::Amend(_)
+            | Command::Cancel { .. }
+            | Command::CancelAll { .. }
+            | Command::SetPersistence { .. }
+            | Command::Marker { .. }
+            | Command::Raise { .. }
+            | Command::TrimJournal { .. }
+            | Command::Step
+            | Command::Login(_)
+            | Command::By(_)
+            | Command::Resting { .. }
+            | Command::Tested { .. }
+            | Command::Decide(_)
+            | Command::OpenCase { .. }
+            | Command::OpenLog { .. } => None,
+        }
+    }
 }
 
 fn describe_update(MarketUpdate { name, event_name, runner_names, start, .. }: &MarketUpdate) -> String {
