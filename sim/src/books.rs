@@ -90,7 +90,8 @@ impl Books {
 
 /// A page of an account's final tickets.
 pub fn final_tickets(cell: &Cell, account: AccountId, before: Option<u64>, limit: u32) -> Paged<Ticket, u64> {
-    let Some((mut search, history)) = cell.final_tickets(account, before, limit).zip(cell.history()) else {
+    let Some((mut search, history)) = cell.sportsbook().final_tickets(account, before, limit).zip(cell.history())
+    else {
         return Paged { items: Vec::new(), next: None };
     };
     history.give(&mut search);

@@ -75,7 +75,7 @@ impl Meetings {
         for cash_out in &facts.cash_outs {
             self.bet(cash_out.market, cash_out.account, Feature::Products);
         }
-        for ticket in facts.tickets.iter().filter_map(|(id, _)| cell.ticket(*id)?.ok()) {
+        for ticket in facts.tickets.iter().filter_map(|(id, _)| cell.sportsbook().ticket(*id)?.ok()) {
             ticket.legs.iter().for_each(|leg| self.bet(leg.market, ticket.account, Feature::Tickets));
         }
         let markets_of = |event| {
@@ -98,7 +98,7 @@ impl Meetings {
                 Command::Correct(correction) => match correction.fix {
                     Fix::VoidSpan { event, .. } => (Some(Feature::Corrections), markets_of(event), None),
                     ref fix => {
-                        let ticket = fix.ticket().and_then(|id| cell.ticket(id)?.ok());
+                        let ticket = fix.ticket().and_then(|id| cell.sportsbook().ticket(id)?.ok());
                         (Some(Feature::Corrections), Vec::from_iter(fix.market()), ticket.map(|ticket| ticket.account))
                     }
                 },

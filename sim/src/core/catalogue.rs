@@ -59,7 +59,7 @@ impl Run {
         if !self.has_catalogue || !self.rng.percent(if cell.format() < format::CATALOGUE { 2 } else { 50 }) {
             return instruction;
         }
-        let current = cell.market_state(instruction.market()).map_or(0, |state| state.version);
+        let current = cell.markets().market_state(instruction.market()).map_or(0, |state| state.version);
         let market_version = current.saturating_add_signed(*self.rng.pick(&[-1, 0, 0, 0, 0, 0, 0, 1]));
         match instruction {
             Instruction::Place(order) => {

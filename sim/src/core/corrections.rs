@@ -37,7 +37,7 @@ impl Run {
         let (books, rng) = (&self.world.books, &mut self.rng);
         let Some(cell) = Fix::Factor { market, runner, factor }.cell(books.cells) else { return };
         let is_filed = books.cell(cell).market(market).is_some_and(|market| market.is_filed());
-        let tickets = books.cell(home).tickets(account, None, 3).items;
+        let tickets = books.cell(home).sportsbook().tickets(account, None, 3).items;
         let (what, fix) = match dice {
             0..12 => {
                 let mut orders = books.cell(cell).orders_of(account, Some(market));

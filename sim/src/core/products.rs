@@ -46,7 +46,7 @@ impl Run {
         }
         let (account, market) = (self.account(), self.busy_market());
         let (cell, wallet) = (CellId(market.cell().unwrap()), self.world.wallet_cell(account));
-        let Some(state) = self.world.books.cell(cell).market_state(market) else { return };
+        let Some(state) = self.world.books.cell(cell).markets().market_state(market) else { return };
         match self.rng.below(100) {
             0..55 => self.batch(account, &state),
             55..63 => self.cash_out(account, market),
@@ -74,7 +74,7 @@ impl Run {
         let busy = self.markets.iter().copied().find(|id| {
             let cell = self.world.books.cell(CellId(id.cell().unwrap()));
             cell.format() >= format::BETTING_PRODUCTS
-                && cell.market_state(*id).is_some_and(|state| {
+                && cell.markets().market_state(*id).is_some_and(|state| {
                     let has_products = state.catalogue.flags.cross_matching || offers_sp(&state);
                     has_products && state.view.summary.status == MarketStatus::Open
                 })

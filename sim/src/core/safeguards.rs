@@ -96,7 +96,7 @@ impl Cluster {
             let next = match stage {
                 Stage::Claimed(claim) => {
                     self.administer(HOME, CLERK, AdminCommand::Claim(claim));
-                    Stage::Counted(claim, self.world.books.cell(HOME).allowance_for(self.now, claim))
+                    Stage::Counted(claim, self.world.books.cell(HOME).staff().allowance_for(self.now, claim))
                 }
                 Stage::Counted(claim, allowance) => {
                     self.administer(cell, CLERK, AdminCommand::Allow(claim, allowance));
@@ -139,7 +139,11 @@ impl Cluster {
         }
         self.come_to_rest();
         for (account, cell, owner) in owners {
-            ensure!(self.world.books.cell(cell).open_cases() == 0, "Reference", "{cell} doubts what is certain");
+            ensure!(
+                self.world.books.cell(cell).customers().open_cases() == 0,
+                "Reference",
+                "{cell} doubts what is certain"
+            );
             let is = self.world.books.cell(cell).protection(self.now, account).map(|view| view.exclusion.is_some());
             ensure!(
                 is == Some(excluded.contains(&owner)),

@@ -126,7 +126,7 @@ impl Money {
         }
         for ticket in &facts.tickets {
             // A stake moves when it is taken, and at the refusal or first decision. So no reopened ticket is named here.
-            let holds = books.cell(cell).ticket(ticket.0).and_then(Result::ok);
+            let holds = books.cell(cell).sportsbook().ticket(ticket.0).and_then(Result::ok);
             let holds = holds.filter(|ticket| matches!(ticket.status, TicketStatus::Waiting | TicketStatus::Open));
             let now = holds.map_or(0, |ticket| ticket.stake.0);
             sums.margin += i128::from(now - self.tickets.insert(*ticket, now).unwrap_or_default());
@@ -198,7 +198,7 @@ impl Money {
 
     fn count_stake(&mut self, books: &Books, cell: CellId, market: MarketId, account: AccountId, sums: &mut Sums) {
         let Some(state) = books.cell(cell).market(market) else { return };
-        let now = (state.margin(account).0, books.cell(cell).held(account, market).0);
+        let now = (state.margin(account).0, books.cell(cell).markets().held(account, market).0);
         let known = self.stakes.entry((market, account)).or_default();
         if now == *known {
             return;
@@ -256,7 +256,7 @@ impl Money {
             for account in market.chain(stakes.map(|((_, account), _)| *account)) {
                 let known = self.stakes.get(&(id, account)).copied().unwrap_or_default();
                 let margin = state.market(id).map_or(0, |market| market.margin(account).0);
-                let now = (margin, state.held(account, id).0);
+                let now = (margin, state.markets().held(account, id).0);
                 ensure!(
                     now == known,
                     "I1",

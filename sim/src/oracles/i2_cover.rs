@@ -53,7 +53,7 @@ fn wallet(cell: &Cell, account: AccountId) -> Result<(), Violation> {
 
 fn stake(cell: &Cell, pitches: &Pitches, id: MarketId, account: AccountId) -> Result<(), Violation> {
     let (Some(market), Some(pitch)) = (cell.market(id), pitches.get(id)) else { return Ok(()) };
-    let (margin, held) = (market.margin(account), cell.held(account, id));
+    let (margin, held) = (market.margin(account), cell.markets().held(account, id));
     ensure!(margin.0 >= 0 && held.0 >= 0, "I2", "{account} has a margin of {margin} in {id}, and {held} held");
     // A settlement pays the margins out, account by account.
     if market.status() == MarketStatus::Closed {

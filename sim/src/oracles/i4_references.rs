@@ -117,7 +117,7 @@ impl Answers {
         self.finals.extend(finalised);
         // The reference exchange checks when a market is sealed, and the answers that it has filed.
         for (instruction, _) in (0..entry.items.len()).flat_map(|item| facts.instructions(item)) {
-            if books.cell(entry.cell).is_sealed(instruction.market()) {
+            if books.cell(entry.cell).markets().is_sealed(instruction.market()) {
                 self.finals.insert(instruction.market());
                 *counts.entry("sealed").or_default() += 1;
             }

@@ -183,7 +183,7 @@ impl Times {
             }
         }
         for (market, account) in ended {
-            let held = books.cell(entry.cell).held(account, market);
+            let held = books.cell(entry.cell).markets().held(account, market);
             ensure!(
                 held == Minor::ZERO,
                 "I6",

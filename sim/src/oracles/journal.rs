@@ -104,7 +104,8 @@ impl Reader {
         let (read, balances) = (&self.balances, cell.balances());
         ensure!(*read == balances, "Journal", "{} has {balances:?}, and its journal gives {read:?}", cell.id());
         for account in cell.accounts() {
-            let (live, filed) = (cell.tickets(account, None, u32::MAX), final_tickets(cell, account, None, u32::MAX));
+            let (live, filed) =
+                (cell.sportsbook().tickets(account, None, u32::MAX), final_tickets(cell, account, None, u32::MAX));
             // That a ticket becomes final is not recorded.
             let filed = filed.items.into_iter().map(|ticket| Ticket { status: TicketStatus::Settled, ..ticket });
             for ticket in live.items.into_iter().chain(filed) {

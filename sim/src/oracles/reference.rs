@@ -201,7 +201,7 @@ impl Exchange {
             ensure!(sums == fills, "Reference", "the reference's own sums in {id} are {sums:?}, its fills {fills:?}");
         }
         for (id, must) in &naive.event_records {
-            let is = real.event(*id);
+            let is = real.markets().event(*id);
             ensure!(is.as_ref() == Some(must), "Reference", "an event is {is:?} and must be {must:?}");
         }
         payments::compare(naive, real)?;
@@ -433,7 +433,7 @@ fn lines(account: AccountId, is: Vec<StatementLine>, must: Vec<StatementLine>) -
 
 fn stake(naive: &Cell, real: &Real, id: MarketId, account: AccountId) -> Result<(), Violation> {
     let must = naive.markets.get(&id).map(|market| (market.margin(account), market.held_of(account)));
-    let is = real.market(id).map(|market| (market.margin(account).0, real.held(account, id).0));
+    let is = real.market(id).map(|market| (market.margin(account).0, real.markets().held(account, id).0));
     ensure!(is == must, "Reference", "{account} has (margin, held) {is:?} in {id} and must have {must:?}");
     let must = naive.markets.get(&id).map(|market| (market.epoch, naive.cancels(market, account)));
     let is = real.admission(account, id, 0).map(|admission| (admission.epoch, admission.cancel_epoch));
@@ -478,7 +478,7 @@ fn house(naive: &Cell, real: &Real) -> Result<(), Violation> {
     let totals = real.totals();
     let rounding = naive.rounding + naive.cross + naive.book.result;
     let must = (i128::from(naive.commission), i128::from(rounding), i128::from(naive.cross));
-    let is = (totals.commission, totals.rounding, real.cross_income());
+    let is = (totals.commission, totals.rounding, real.ledger().cross_income());
     ensure!(
         is == must,
         "Reference",

@@ -22,7 +22,7 @@ impl Census {
             known.entry(*id).or_insert((TicketStatus::Waiting, Minor::ZERO));
         }
         known.retain(|id, (status, paid)| {
-            let Some(Ok(ticket)) = cell.ticket(*id) else {
+            let Some(Ok(ticket)) = cell.sportsbook().ticket(*id) else {
                 let is_refused = *status == TicketStatus::Waiting;
                 count(if is_refused { "ticket refused after its stake" } else { "ticket final" }, 1);
                 return false;

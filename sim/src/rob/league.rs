@@ -153,7 +153,10 @@ impl<'a, H: House> League<'a, H> {
                 let order = orders.iter().filter(|order| order.matched.is_positive()).cycle().nth(nth)?.order;
                 Fix::VoidBets { market, bets: Bets { orders: vec![order], ..Bets::default() } }
             }
-            _ if ACCOUNTS.iter().any(|member| !exchange.cell.tickets(*member, None, 1).items.is_empty()) => {
+            _ if ACCOUNTS
+                .iter()
+                .any(|member| !exchange.cell.sportsbook().tickets(*member, None, 1).items.is_empty()) =>
+            {
                 return None;
             }
             Provoked::Factor(factor) => {

@@ -11,7 +11,7 @@ use stakehold_actors::{
     api::*,
     domain::{
         market::{Changes, Market, PlaceError},
-        past::format,
+        rules::Rules,
         types::*,
     },
 };
@@ -217,7 +217,7 @@ impl Inner {
                     return self.call(Request::GetMarket { market });
                 }
                 let id = MarketId::new(0, self.markets.len() as u64);
-                let market = Market::in_format(format::NEWEST, id, *definition)?;
+                let market = Market::by_rules(&Rules::ALL, id, *definition)?;
                 let view = market.view();
                 self.created.insert(reference, id);
                 self.markets.insert(id, Served { published: market.sequence(), market, feeds: Vec::new() });
@@ -228,9 +228,9 @@ impl Inner {
             Request::TurnInPlay { market, bet_delay_s } => {
                 self.change(market, |market, out| market.turn_in_play(bet_delay_s, out)).map(|()| Response::Done)
             }
-            Request::RemoveRunner { market, runner, factor, .. } => {
-                self.change(market, |market, out| market.remove_runner(runner, factor, out)).map(|()| Response::Done)
-            }
+            Request::RemoveRunner { market, runner, factor, .. } => self
+                .change(market, |market, out| market.remove_runner(&Rules::ALL, runner, factor, out))
+                .map(|()| Response::Done),
             Request::Settle { market, result, .. } => self.settle(market, result, false),
             Request::Resettle { market, result, .. } => self.settle(market, result, true),
             Request::Place { account, market, reference, orders } => {

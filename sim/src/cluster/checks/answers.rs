@@ -155,7 +155,7 @@ impl Wanted {
             }
             Request::PutEvent { event, .. } => {
                 let cell = books.cells.cell_of(kind::EVENT, event.event.0);
-                books.cell(cell).event(event.event).map(|event| Response::Event(Box::new(event)))
+                books.cell(cell).markets().event(event.event).map(|event| Response::Event(Box::new(event)))
             }
             Request::Sportsbook(request) => sportsbook::shows(request, &self.verdicts[0].last()?.verdict, books),
             _ => {

@@ -92,7 +92,7 @@ impl Verdicts {
 
     /// Call it after each of the cell's entries.
     pub fn note_sealed(&mut self, cell: &Cell) {
-        self.sealed.extend(cell.market_ids().filter(|market| cell.is_sealed(*market)));
+        self.sealed.extend(cell.market_ids().filter(|market| cell.markets().is_sealed(*market)));
     }
 
     fn heard(&mut self, command: &Command, verdict: &Verdict) {

@@ -25,7 +25,8 @@ pub struct FiledVerdicts {
 impl FiledVerdicts {
     /// Notes a committed verdict, and returns the one that must replace it, if any.
     pub fn hear(&mut self, command: &Command, verdict: &Verdict, cell: &Cell) -> Option<Verdict> {
-        let is_replaced = |market| *verdict == Verdict::Refused(Refusal::MarketFinal) && cell.is_sealed(market);
+        let is_replaced =
+            |market| *verdict == Verdict::Refused(Refusal::MarketFinal) && cell.markets().is_sealed(market);
         match *command {
             Command::Cancel {
                 account, market, which: WhichOrder::Reference(ref reference, index), reduction, ..
@@ -64,5 +65,5 @@ pub fn is_final_too_soon(request: &Request, answer: &Result<Response, ApiError>,
         }
         _ => *answer == Err(ApiError::Refused(Refusal::MarketFinal)),
     };
-    says_final && there(books.cells, market).is_some_and(|cell| books.cell(cell).is_sealed(market))
+    says_final && there(books.cells, market).is_some_and(|cell| books.cell(cell).markets().is_sealed(market))
 }

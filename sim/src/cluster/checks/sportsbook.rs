@@ -100,8 +100,10 @@ pub fn read(cell: &Cell, request: &BookRequest) -> Option<Response> {
     let response = match *request {
         BookRequest::Tickets { account, finalised, before, limit } => {
             cell.wallet(account)?;
-            let read = if finalised { final_tickets } else { Cell::tickets };
-            BookResponse::Tickets(read(cell, account, before, limit))
+            BookResponse::Tickets(match finalised {
+                true => final_tickets(cell, account, before, limit),
+                false => cell.sportsbook().tickets(account, before, limit),
+            })
         }
         BookRequest::Offer { market } => BookResponse::Offer(cell.offer(market)?),
         _ => return None,
@@ -113,7 +115,7 @@ pub fn read(cell: &Cell, request: &BookRequest) -> Option<Response> {
 pub fn shows(request: &BookRequest, verdict: &Verdict, books: &Books) -> Option<Response> {
     let response = match (request, verdict) {
         (BookRequest::Place(ticket), Verdict::Ticket(id)) => {
-            match books.cell(books.cells.cell_of(kind::ACCOUNT, ticket.account.0)).ticket(*id)? {
+            match books.cell(books.cells.cell_of(kind::ACCOUNT, ticket.account.0)).sportsbook().ticket(*id)? {
                 Ok(ticket) if ticket.status == TicketStatus::Waiting => return None,
                 Ok(ticket) => BookResponse::Ticket(ticket.clone()),
                 Err(refusal) => BookResponse::Refused(refusal),

@@ -99,7 +99,7 @@ fn market(out: &mut String, cell: &Cell, market: &Market) -> fmt::Result {
     }
     for account in market.accounts() {
         let (margin, exposure) = (market.margin(account), market.exposure(account));
-        let held = cell.held(account, market.id());
+        let held = cell.markets().held(account, market.id());
         write!(out, "  account {account}: margin {margin}, exposure {exposure}")?;
         writeln!(out, "{}", if held == Minor::ZERO { String::new() } else { format!(", held {held}") })?;
         for order in market.orders_of(account).iter().filter(|order| order.remaining.is_positive()) {

@@ -375,7 +375,7 @@ impl Run {
                 let cell = books.cell(*id);
                 cell.totals().held != 0
                     || cell.market_ids().any(|market| cell.market(market).is_some_and(|market| market.settling()))
-                    || cell.files_orders()
+                    || cell.markets().files_orders()
             })
         });
         held.map(|cell| format!("{cell} still holds money, settles, or files the orders of a market that is final"))

@@ -223,7 +223,7 @@ impl Run {
     /// few at a time: that has as long as a stage. So has the trim of a journal.
     pub(super) fn wait_for_final(&mut self) {
         if self.now < self.rest_until {
-            let files = self.watch.books(|books| books.cells.all().any(|id| books.cell(id).files_orders()));
+            let files = self.watch.books(|books| books.cells.all().any(|id| books.cell(id).markets().files_orders()));
             let since = if files { self.now } else { self.watch.asked(|asked| asked.last_upkeep_us) };
             self.work.until = self.work.until.max(since + self.setup.tuning.stretched(STAGE_US));
         }

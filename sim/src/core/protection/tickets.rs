@@ -64,7 +64,7 @@ impl Run {
         let place = book(BookCommand::Place(PricedTicket { request, legs: Ok(vec![leg]), good_until }));
         let refusals = self.model.refusals(self.now, &[LimitKind::Stake, LimitKind::Loss], stake);
         let Verdict::Ticket(id) = self.command(WALLET, place.clone())? else { unreachable!("a valid ticket") };
-        let refused = self.world.books.cell(WALLET).ticket(id).and_then(Result::err);
+        let refused = self.world.books.cell(WALLET).sportsbook().ticket(id).and_then(Result::err);
         if self.check_refusal(&place, refused.map(|refused| refused.refusal), &refusals)? {
             self.model.in_markets += stake;
             self.tickets.push(Followed { id, market, stake, paid: None });
@@ -78,7 +78,7 @@ impl Run {
     pub(super) fn follow_tickets(&mut self) {
         let (cell, model, now) = (self.world.books.cell(WALLET), &mut self.model, self.now);
         self.tickets.retain_mut(|followed| {
-            let Some(Ok(ticket)) = cell.ticket(followed.id) else {
+            let Some(Ok(ticket)) = cell.sportsbook().ticket(followed.id) else {
                 model.in_markets -= if followed.paid.is_none() { followed.stake } else { 0 };
                 return false;
             };

@@ -62,11 +62,11 @@ pub(super) fn instruction(naive: &Cell, real: &Real, instruction: &Instruction) 
 /// A market's progress, and all its answers if it is sealed.
 pub(super) fn market(naive: &Cell, real: &Real, id: MarketId) -> Result<(), Violation> {
     let (Some(verdicts), Some(market)) = (naive.sealed.get(&id), real.market(id)) else {
-        ensure!(!real.is_sealed(id), "Reference", "{id} must not be sealed");
+        ensure!(!real.markets().is_sealed(id), "Reference", "{id} must not be sealed");
         return Ok(());
     };
     let is_freed = market.is_filed() && market.orders_below(None).next().is_none();
-    let goes_on = real.files_orders()
+    let goes_on = real.markets().files_orders()
         && real.next_deadline().is_some_and(|due| due <= naive.stamp.saturating_add(naive.step_pause()));
     ensure!(is_freed || goes_on, "Reference", "{id} is sealed, and its filing has stopped");
     let hashed = |key: &OrderKey| Key::of_order(key.account, id, &key.reference, key.index);

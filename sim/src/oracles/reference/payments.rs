@@ -398,7 +398,8 @@ impl Cell {
 pub(super) fn compare(naive: &Cell, real: &Real) -> Result<(), Violation> {
     for (at, payment) in naive.payments.iter().enumerate() {
         let id = payment.call.id;
-        let is = real.payment_by_id(id).map(|view| (view.number, view.status, view.refunded.0, view.disputed.0));
+        let is =
+            real.payments().payment_by_id(id).map(|view| (view.number, view.status, view.refunded.0, view.disputed.0));
         let must = (naive.number(at), payment.status(), payment.refunded(), payment.disputes().values().sum());
         ensure!(
             is == Some(must),

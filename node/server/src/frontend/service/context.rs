@@ -86,7 +86,7 @@ fn rate_limited(retry_after_ms: u64) -> CallError {
 
 fn token_deed(owner: Principal, for_account: &str, for_operator: &str) -> Deed {
     match owner {
-        Principal::Account(account) => Deed::new(for_account).about(Holder::Account(account)),
+        Principal::Account(account) => Deed::new(for_account).for_account(account),
         Principal::Operator | Principal::Staff { .. } => Deed::new(for_operator),
     }
 }

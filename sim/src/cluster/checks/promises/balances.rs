@@ -93,7 +93,7 @@ impl Balances {
             };
             *owned.entry(account).or_default() += balance;
             if let Account::Margin(market, _) = place {
-                let is_held = cells().flat_map(Cell::debts).any(|debt| debt.market == market);
+                let is_held = cells().flat_map(|cell| cell.debts().largest()).any(|debt| debt.market == market);
                 let has_result = results.of(market).is_some();
                 ensure!(
                     !has_result || is_held,
@@ -152,7 +152,8 @@ impl Balances {
                 due.add(market.id(), net - commission - rounding, net - commission * (1.0 - discount) + rounding);
             }
         }
-        let tickets = [home.tickets(account, None, u32::MAX), final_tickets(home, account, None, u32::MAX)];
+        let tickets =
+            [home.sportsbook().tickets(account, None, u32::MAX), final_tickets(home, account, None, u32::MAX)];
         for ticket in tickets.iter().flat_map(|page| &page.items) {
             let is_decided = ticket.legs.iter().flat_map(|leg| leg.markets()).all(|id| results.of(id).is_some());
             let net = match ticket.status {

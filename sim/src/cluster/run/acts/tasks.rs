@@ -73,7 +73,8 @@ fn fix(books: &Books, market: MarketId, remedy: Remedy, pick: u64) -> Option<Fix
         one_of(runners.map(|runner| runner.runner), pick)
     };
     let leg = || {
-        let tickets = cells().flat_map(|cell| cell.accounts().flat_map(|id| cell.tickets(id, None, u32::MAX).items));
+        let tickets =
+            cells().flat_map(|cell| cell.accounts().flat_map(|id| cell.sportsbook().tickets(id, None, u32::MAX).items));
         let leg =
             |ticket: Ticket| Some((ticket.ticket, ticket.legs.iter().position(|leg| leg.market == market)? as u8));
         one_of(tickets.filter_map(leg), pick)

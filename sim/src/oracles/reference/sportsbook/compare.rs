@@ -48,7 +48,8 @@ pub fn entry(naive: &mut Cell, real: &Real, facts: &Facts<'_>, in_flight: &mut I
     let mut markets = take(&mut naive.book.listings_touched);
     markets.extend(facts.markets.iter().filter(|market| naive.book.listings.contains_key(market)));
     markets.into_iter().try_for_each(|market| listing(naive, real, market))?;
-    let (is, must) = ((real.house_terms(), real.house_totals()), (naive.book.terms, naive.book.totals()));
+    let (is, must) =
+        ((real.sportsbook().house_terms(), real.sportsbook().house_totals()), (naive.book.terms, naive.book.totals()));
     ensure!(is == must, "Reference", "the sportsbook of {} has {is:?} and must have {must:?}", naive.id);
     Ok(())
 }
@@ -67,7 +68,7 @@ pub fn cell(naive: &Cell, real: &Real) -> Result<(), Violation> {
                 let page = if is_final {
                     final_tickets(real, account, before, PAGE)
                 } else {
-                    real.tickets(account, before, PAGE)
+                    real.sportsbook().tickets(account, before, PAGE)
                 };
                 is.extend(page.items);
                 before = page.next;
@@ -86,8 +87,10 @@ pub fn cell(naive: &Cell, real: &Real) -> Result<(), Violation> {
 }
 
 fn ticket(naive: &Cell, real: &Real, id: TicketId) -> Result<(), Violation> {
-    let (is, must) =
-        (real.ticket(id), naive.book.slips.get(&id).map(|slip| slip.refusal.map_or(Ok(&slip.ticket), Err)));
+    let (is, must) = (
+        real.sportsbook().ticket(id),
+        naive.book.slips.get(&id).map(|slip| slip.refusal.map_or(Ok(&slip.ticket), Err)),
+    );
     ensure!(is == must, "Reference", "ticket {id} is {is:?} and must be {must:?}");
     Ok(())
 }
@@ -135,7 +138,7 @@ pub fn at_rest(cells: &BTreeMap<CellId, Cell>, books: &Books) -> Result<(), Viol
     let mut open = Vec::new();
     for naive in cells.values() {
         for (id, slip) in naive.book.slips.iter().filter(|(_, slip)| slip.refusal.is_none()) {
-            let is = books.cell(naive.id).ticket(*id).and_then(Result::ok);
+            let is = books.cell(naive.id).sportsbook().ticket(*id).and_then(Result::ok);
             let Some(mut is) = is.filter(|is| is.status != TicketStatus::Waiting).cloned() else {
                 return Err(Violation::new("L1", format!("all is at rest, and ticket {id} is {is:?}")));
             };

@@ -12,6 +12,7 @@ use stakehold_actors::{
             filters::{self, FILTER_VALUES_MAX},
         },
         ordering::order_details::OrderDetail,
+        reads::market_data,
         types::{EventId, MarketStatus, validation::NAME_CHARS_MAX},
     },
 };
@@ -118,7 +119,7 @@ impl MarketFilter {
         }
         if !self.market_start_time.contains(market::UNSCHEDULED.0) {
             let TimeRange { from, to } = self.market_start_time;
-            filter.market_time = filters::TimeRange { from: from.map(|at| at.0), to: to.map(|at| at.0 + 1) };
+            filter.market_time = market_data::TimeRange { from: from.map(|at| at.0), to: to.map(|at| at.0 + 1) };
         }
         filter
     }

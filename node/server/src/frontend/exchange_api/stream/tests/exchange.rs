@@ -212,7 +212,7 @@ pub fn limit(side: Side, price: u32, size: i64) -> BatchOrder {
 }
 
 fn orders(cell: &Cell, account: AccountId, market: MarketId, page: OrdersPage) -> Paged<OrderDetail, OrderId> {
-    let mut page = cell.search_details(market, Selection::Page(page)).unwrap().page();
+    let mut page = cell.markets().search_details(market, Selection::Page(page)).unwrap().page();
     page.items.retain(|order| order.account == account);
     page
 }
@@ -220,11 +220,13 @@ fn orders(cell: &Cell, account: AccountId, market: MarketId, page: OrdersPage) -
 fn answer(cell: &Cell, request: Request) -> Option<Response> {
     Some(match request {
         Request::GetAccount { account } => Response::Account(cell.account_view(account)?),
-        Request::GetEvent { event } => Response::Event(cell.event(event)?.into()),
-        Request::GetMarketState { market } => Response::MarketState(cell.market_state(market)?.into()),
+        Request::GetEvent { event } => Response::Event(cell.markets().event(event)?.into()),
+        Request::GetMarketState { market } => Response::MarketState(cell.markets().market_state(market)?.into()),
         Request::Depth { market, depth, traded } => Response::Depth(cell.market(market)?.depth(depth, traded).into()),
         Request::StartingPrices { market } => Response::StartingPrices(cell.market(market)?.starting_prices()),
-        Request::FindMarkets { filter, after, limit } => Response::MarketRows(cell.find_markets(&filter, after, limit)),
+        Request::FindMarkets { filter, after, limit } => {
+            Response::MarketRows(cell.markets().find_markets(&filter, after, limit))
+        }
         Request::GetOrder { account, order } => {
             let mut all =
                 cell.market_ids().flat_map(|market| orders(cell, account.unwrap(), market, OrdersPage::ALL).items);
@@ -251,7 +253,8 @@ impl Backend for Exchange {
         self.later(1, move |this| {
             let (feed, deltas) = mpsc::unbounded();
             this.feeds.lock().unwrap().push((market, feed));
-            let image = this.cell(|cell| (cell.book(market).unwrap(), cell.market_state(market).map(Arc::new)));
+            let image =
+                this.cell(|cell| (cell.book(market).unwrap(), cell.markets().market_state(market).map(Arc::new)));
             Ok(MarketFeed {
                 image,
                 deltas: deltas.then(|delta| sleep(Duration::from_millis(1)).map(|()| Ok(delta))).boxed(),
