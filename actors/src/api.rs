@@ -3,6 +3,7 @@
 //!
 //! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
+mod bounds;
 pub(crate) mod guards;
 pub mod journal;
 pub mod ledger_log;
@@ -10,7 +11,6 @@ pub mod payments;
 mod spec;
 pub mod sportsbook;
 pub mod stats;
-mod validate;
 
 use std::{
     collections::BTreeMap,
@@ -21,7 +21,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::CellId;
 
 use self::payments::PaymentRequest;
-pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
+pub use self::{
+    bounds::Bounds,
+    spec::{Access, Credit, Kind, Retry, RoutingKey, Spec},
+};
 use crate::domain::{
     containers::paging::Paged,
     customers::protection::{ProtectionChange, ProtectionView},

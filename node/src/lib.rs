@@ -3,7 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`client`] | Clients over HTTP and QUIC. Their requests and responses are in [`stakehold_actors::api`] |
-//! | [`protocol`] | What clients and nodes agree on: JSON types, QUIC frames, events and errors |
+//! | [`protocol`] | What clients and nodes agree on: endpoints, JSON types, QUIC frames, events and errors |
 //! | [`cli`] | The subcommands and their output |
 //!
 //! The node is in `stakehold-server`, and the programs behind the other subcommands are in `stakehold-tools`.

@@ -2,8 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Access, Kind, Retry, RoutingKey};
+use super::{
+    Access, Bounds, Kind, Retry, RoutingKey, Spec,
+    guards::{ACCOUNT_READERS, Guards, PAYMENTS},
+    spec::{HEAVY, ONE, act, own_read, read, spec},
+};
 use crate::domain::{
+    customers::keys::Scope,
     payments::{PaymentNumber, PaymentQuery, StaffStep},
     types::{AccountId, Flow, Minor, Reference},
 };
@@ -40,26 +45,37 @@ pub enum PaymentRequest {
 }
 
 impl PaymentRequest {
-    /// The fields of its [`Spec`](super::Spec).
-    pub(super) fn properties(&self, heavy: usize) -> (RoutingKey, Access, Kind, Retry, Option<&Reference>, usize) {
+    pub(super) fn spec(&self) -> Spec<'_> {
         use Access::{Operator, Owner};
+        use Bounds::{Rows, Unbounded};
+        use Kind::Write;
+        use Retry::Idempotent;
         use RoutingKey::{Account, Cluster};
-        let (key, access, kind, reference, cost) = match *self {
-            Self::Begin { account, ref reference, .. } => {
-                (Account(account), Owner(account), Kind::Write, Some(reference), heavy)
+        const PAYS_OUT: Guards = Guards::payout(PAYMENTS, Scope::Withdraw);
+
+        match *self {
+            Self::Begin { account, flow, ref reference, .. } => {
+                let guards = match flow {
+                    Flow::Deposit => Guards::act(PAYMENTS),
+                    Flow::Withdrawal => PAYS_OUT,
+                };
+                spec(Account(account), Owner(account), guards, Write, Idempotent, HEAVY, Unbounded).under(reference)
             }
-            Self::Get { account, .. } | Self::List(PaymentQuery { account: Some(account), .. }) => {
-                (Account(account), Owner(account), Kind::Read, None, 1)
+            Self::Get { account, .. } => own_read(Account(account), account, ONE, Unbounded),
+            Self::List(PaymentQuery { account: Some(account), limit, .. }) => {
+                own_read(Account(account), account, ONE, Rows(limit))
             }
-            Self::List(PaymentQuery { account: None, .. }) => (Cluster, Operator, Kind::Read, None, heavy),
+            Self::List(PaymentQuery { account: None, limit, .. }) => {
+                read(Cluster, Operator, ACCOUNT_READERS, HEAVY, Rows(limit))
+            }
             Self::ByStaff { account, step: StaffStep::Claim(ref reference), .. } => {
-                (Account(account), Operator, Kind::Write, Some(reference), 1)
+                act(Account(account), PAYS_OUT, Write, Idempotent, Unbounded).under(reference)
             }
-            Self::Review { account, .. } | Self::ByStaff { account, .. } => {
-                (Account(account), Operator, Kind::Write, None, 1)
+            Self::Review { account, .. }
+            | Self::ByStaff { account, step: StaffStep::Release | StaffStep::MarkPaid, .. } => {
+                act(Account(account), Guards::act(PAYMENTS), Write, Idempotent, Unbounded)
             }
-        };
-        (key, access, kind, Retry::Idempotent, reference, cost)
+        }
     }
 
     pub(super) fn reference_mut(&mut self) -> Option<&mut Reference> {

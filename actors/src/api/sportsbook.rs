@@ -2,15 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Access, Kind, Request, Response, Retry, RoutingKey, spec::HEAVY_COST};
+use super::{
+    Access, Bounds, Kind, Request, Response, Retry, RoutingKey, Spec,
+    guards::{Guards, RISK, TRADER},
+    spec::{Cost, HEAVY, ONE, act, bet, open_read, own_read, read, spec},
+};
 use crate::domain::{
-    containers::paging::{Paged, ROWS_MAX},
+    containers::paging::Paged,
     ordering::batch::BatchRefusal,
     sportsbook::{FeedOdds, HouseTerms, HouseTotals, OddsView, Offer, OfferView, Ticket, TicketRequest, Withheld},
-    types::{
-        AccountId, EventId, MarketId, Reference, TicketId,
-        validation::{InvalidField, within},
-    },
+    types::{AccountId, EventId, MarketId, Reference, Role, Roles, TicketId},
 };
 
 /// Tickets in a page that cost as much as one request.
@@ -84,49 +85,49 @@ pub enum BookResponse {
 }
 
 impl BookRequest {
-    /// The parts of [`Request::spec`].
-    pub(super) fn properties(&self) -> (RoutingKey, Access, Kind, Retry, Option<&Reference>, usize) {
-        use Access::{AnyAccount, Operator, Owner};
-        use Kind::{Bet, Read, ReducesRisk, Write};
+    pub(super) fn spec(&self) -> Spec<'_> {
+        use Access::Operator;
+        use Bounds::{Rows, Unbounded};
+        use Cost::Fixed;
+        use Kind::{ReducesRisk, Write};
         use Retry::{Idempotent, Overwrites};
         use RoutingKey::{Account, Cluster, Event, Market};
+        const HOUSE_READERS: Roles = Roles::of(&[Role::Trader, Role::Risk, Role::Auditor, Role::Odds]);
+        // The market's leader asks a service key for `odds`.
+        const FEEDS: Guards = Guards::act(Roles::of(&[Role::Trader, Role::Odds]));
 
         match *self {
-            Self::Place(TicketRequest { account, ref reference, ref legs, .. }) => {
-                (Account(account), Owner(account), Bet, Idempotent, Some(reference), legs.len())
+            Self::Place(ref ticket @ TicketRequest { account, ref reference, .. }) => {
+                bet(Account(account), account, reference, Fixed(ticket.legs.len()), Bounds::Ticket(ticket))
             }
-            Self::Ticket { account, .. } => (Account(account), Owner(account), Read, Idempotent, None, HEAVY_COST),
+            Self::Ticket { account, .. } => own_read(Account(account), account, HEAVY, Unbounded),
             Self::Tickets { account, limit, .. } => {
-                (Account(account), Owner(account), Read, Idempotent, None, limit as usize / TICKETS_PER_REQUEST)
+                own_read(Account(account), account, Fixed(limit as usize / TICKETS_PER_REQUEST), Rows(limit))
             }
-            Self::Odds { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
-            Self::SetOdds { market, .. } => (Market(market), Operator, Write, Idempotent, None, 1),
-            Self::SetMatchOdds { event, ref odds } => (Event(event), Operator, Write, Idempotent, None, odds.len()),
-            Self::Offer { market } | Self::Withheld { market } => (Market(market), Operator, Read, Idempotent, None, 1),
-            Self::SetOffer { market, offer: None } => (Market(market), Operator, ReducesRisk, Overwrites, None, 1),
-            Self::SetOffer { market, .. } => (Market(market), Operator, Write, Overwrites, None, 1),
-            Self::House => (Cluster, Operator, Read, Idempotent, None, HEAVY_COST),
-            Self::SetTerms(_) => (Cluster, Operator, Write, Overwrites, None, HEAVY_COST),
-            Self::AllOdds { .. } => (Cluster, AnyAccount, Read, Idempotent, None, HEAVY_COST),
+            Self::Odds { market } => open_read(Market(market), ONE, Unbounded),
+            Self::AllOdds { limit, .. } => open_read(Cluster, HEAVY, Rows(limit)),
+            Self::SetOdds { market, ref odds } => act(Market(market), FEEDS, Write, Idempotent, Bounds::Odds(odds)),
+            Self::SetMatchOdds { event, ref odds } => {
+                spec(Event(event), Operator, FEEDS, Write, Idempotent, Fixed(odds.len()), Bounds::MatchOdds(odds))
+            }
+            Self::Offer { market } | Self::Withheld { market } => {
+                read(Market(market), Operator, HOUSE_READERS, ONE, Unbounded)
+            }
+            Self::SetOffer { market, offer: None } => {
+                act(Market(market), Guards::act(TRADER), ReducesRisk, Overwrites, Unbounded)
+            }
+            Self::SetOffer { market, offer: Some(ref offer) } => {
+                act(Market(market), Guards::act(TRADER), Write, Overwrites, Bounds::Offer(offer))
+            }
+            Self::House => read(Cluster, Operator, HOUSE_READERS, HEAVY, Unbounded),
+            Self::SetTerms(ref terms) => {
+                spec(Cluster, Operator, Guards::act(RISK), Write, Overwrites, HEAVY, Bounds::Terms(terms))
+            }
         }
     }
 
     pub(super) fn reference_mut(&mut self) -> Option<&mut Reference> {
         if let Self::Place(ticket) = self { Some(&mut ticket.reference) } else { None }
-    }
-
-    pub(super) fn validate(&self) -> Result<(), InvalidField> {
-        match self {
-            Self::Place(ticket) => ticket.validate(),
-            Self::Tickets { limit, .. } | Self::AllOdds { limit, .. } => within("limit", *limit, 1..=ROWS_MAX),
-            Self::SetOdds { odds, .. } => odds.validate(),
-            Self::SetMatchOdds { odds, .. } => FeedOdds::validate_all(odds),
-            Self::SetOffer { offer, .. } => offer.iter().try_for_each(Offer::validate),
-            Self::SetTerms(terms) => terms.validate(),
-            Self::Ticket { .. } | Self::Odds { .. } | Self::Offer { .. } | Self::Withheld { .. } | Self::House => {
-                Ok(())
-            }
-        }
     }
 }
 

@@ -25,7 +25,7 @@ pub async fn test(sheet: &PriceSheet) -> PriceTest {
     PriceTest { state: sheet.state, conflicts }
 }
 
-/// As [`test`], without a runtime.
+/// As [`test()`], without a runtime.
 pub fn test_at_once(sheet: &PriceSheet) -> PriceTest {
     PriceTest { state: sheet.state, conflicts: verdicts(&sheet.gains()).flatten().collect() }
 }

@@ -6,7 +6,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`client`], [`fake_books`] | Clients of a cluster; the records of the fake payment provider |
-//! | [`protocol`] | What clients and servers agree on: JSON types, QUIC frames, errors |
+//! | [`protocol`] | What clients and servers agree on: endpoints, JSON types, QUIC frames, errors |
 //! | [`forecast`] | Predicts load and the nodes that it needs, as pure functions |
 //! | [`identity`] | Data directory identity, founding record, certificates |
 //! | [`config`] | A node's settings |

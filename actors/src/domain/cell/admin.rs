@@ -61,7 +61,7 @@ impl Subjects {
             AdminCommand::ReviewCase { case, review } => customers.review_case(turn, case, review)?,
             AdminCommand::ReopenLog { epoch, .. } => turn.ledger.reopen_log(epoch)?,
             AdminCommand::AddServiceKey { key, name, roles, hash, grant } => {
-                admin.add_service_key(turn, customers, turn.now, key, name, roles, (hash, grant))?;
+                admin.add_service_key(turn, customers, key, name, roles, (hash, grant))?;
             }
             AdminCommand::RevokeServiceKey { key } => admin.revoke_service_key(customers, key)?,
             AdminCommand::SetIdentity { account, identity, gates, check } => {

@@ -156,7 +156,7 @@ impl Context<'_> {
     }
 
     /// Sends the accumulated transfers and records the postings.
-    pub(crate) fn finish(&mut self) {
+    fn finish(&mut self) {
         for ((to, market), lines) in self.credits.take() {
             reached!("money.sent_back");
             for chunk in lines.chunks(max_lines()) {
@@ -177,6 +177,7 @@ impl Context<'_> {
                 }
             }
         }
+        assert!(self.debts.paid.is_empty(), "every market has been told what its debtors have paid");
         let mut postings = std::mem::take(&mut self.ledger.open);
         for posting in &postings {
             self.ledger.posted.post(posting);

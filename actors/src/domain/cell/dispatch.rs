@@ -5,7 +5,8 @@ use stakehold_raft::{CellId, machine::Stamp, reached};
 use super::context::Context;
 use crate::domain::{
     command::{Command, Message, Verdict},
-    corrections, customers,
+    corrections,
+    customers::{self, accounts},
     deadlines::Deadline,
     lifecycle::{self, Host as _},
     listing::options::{MarketOptions, NonRunners},
@@ -20,7 +21,7 @@ impl Subjects {
     pub(super) fn dispatch(&mut self, turn: &mut Context<'_>, command: Command) -> Result<Verdict, Refusal> {
         let Self { customers, admin, payments, book, lifecycle, corrections } = self;
         match command {
-            Command::CreateAccount { account, name } => customers::create_account(turn, account, &name).map(done),
+            Command::CreateAccount { account, name } => accounts::create_account(turn, account, &name).map(done),
             Command::Deposit { account, amount, reference } => {
                 payments.deposit(turn, customers, account, amount, &reference).map(Verdict::Wallet)
             }
@@ -28,10 +29,10 @@ impl Subjects {
                 payments.withdraw(turn, customers, admin, account, amount, &reference).map(Verdict::Wallet)
             }
             Command::SetCap { account, cap, reference } => {
-                customers::set_cap(turn, account, cap, &reference).map(Verdict::Wallet)
+                accounts::set_cap(turn, account, cap, &reference).map(Verdict::Wallet)
             }
             Command::SetDiscount { account, discount_bp, reference } => {
-                customers::set_discount(turn, account, discount_bp, &reference).map(Verdict::Wallet)
+                accounts::set_discount(turn, account, discount_bp, &reference).map(Verdict::Wallet)
             }
             Command::Fund(fund) => turn.fund(customers, fund),
             Command::Heartbeat { account, timeout_ms } => customers::heartbeat(turn, account, timeout_ms).map(done),

@@ -272,7 +272,7 @@ impl Cell {
         self.state.subjects.book.offer(&self.state.base, market)
     }
 
-    /// Whether [`Command::Step`](crate::domain::command::Command::Step) would do anything.
+    /// Whether [`Command::Step`] would do anything.
     pub fn has_steps(&self) -> bool {
         self.state.base.has_steps()
     }

@@ -94,7 +94,7 @@ impl Subjects {
             later.grant_odds();
         }
         if later.policy.four_eyes || later.safeguards.binds_staff || approvals.count() > 0 {
-            Arc::make_mut(&mut turn.approvals).skip_ids(&approvals, APPROVALS_JUMP);
+            Arc::make_mut(turn.approvals).skip_ids(&approvals, APPROVALS_JUMP);
         }
         for (id, staff) in Arc::make_mut(&mut self.admin.staff) {
             staff.roles = later.staff.get(id).map_or(staff.roles, |later| staff.roles.common(later.roles));

@@ -40,7 +40,7 @@ fn reference(text: impl ToString) -> Reference {
 }
 
 fn restored(cell: &Cell) -> Cell {
-    cell.restore(&Cell::snapshot(&cell).flatten().collect::<Vec<u8>>()).unwrap()
+    cell.restore(&Cell::snapshot(cell).flatten().collect::<Vec<u8>>()).unwrap()
 }
 
 fn single_cell() -> Cell {
@@ -509,7 +509,7 @@ fn a_snapshot_comes_in_bounded_chunks_and_only_into_its_own_cell() {
 #[test]
 fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let mut cell = single_cell();
-    let bytes = |cell: &Cell| Cell::snapshot(&cell).flatten().collect::<Vec<u8>>();
+    let bytes = |cell: &Cell| Cell::snapshot(cell).flatten().collect::<Vec<u8>>();
     let old = |cell: &Cell| single_cell().knowing(format::FIRST).restore(&bytes(cell));
     // 100 characters, 200 bytes.
     let named = |account| Command::CreateAccount { account: AccountId(account), name: "é".repeat(100) };
@@ -586,7 +586,7 @@ fn verdicts_survive_a_format_upgrade_and_restored_replicas_agree() {
         let command = bet(&cell, n);
         verdicts.push((command.clone(), outcome(&apply(&mut cell, NOW, command).2)));
     }
-    let read = |cell: &Cell| single_cell().restore(&Cell::snapshot(&cell).flatten().collect::<Vec<u8>>()).unwrap();
+    let read = |cell: &Cell| single_cell().restore(&Cell::snapshot(cell).flatten().collect::<Vec<u8>>()).unwrap();
     let mut other = read(&cell);
     for cell in [&mut cell, &mut other] {
         run(cell, Command::Raise { format: format::ANSWERS_BY_MARKET });

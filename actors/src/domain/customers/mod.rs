@@ -8,7 +8,7 @@
 //! | Limits and exclusion | [`protection`], [`links`] | `limits`, `namesakes` |
 //! | Suspected fraud | [`cases`] | `holds` |
 
-mod accounts;
+pub(crate) mod accounts;
 pub mod cases;
 pub mod credentials;
 pub mod factors;
@@ -35,10 +35,7 @@ use std::sync::Arc;
 
 use stakehold_raft::{CellId, machine::Stamp};
 
-pub(crate) use self::{
-    accounts::{create_account, set_cap, set_discount},
-    heartbeat::{cancel_everywhere, heartbeat},
-};
+pub(crate) use self::heartbeat::{cancel_everywhere, heartbeat};
 use self::{
     cases::{Case, Cases},
     credentials::NameKey,

@@ -3,7 +3,8 @@
 use stakehold_raft::machine::Stamp;
 
 use super::{
-    Customers, Host, create_account,
+    Customers, Host,
+    accounts::create_account,
     credentials::{Digest, NameKey, PasswordHash, UserName},
     login::{Asker, Holder, LoginAction, LoginCommand, LoginKind, LoginOutcome},
     notices::Notice,

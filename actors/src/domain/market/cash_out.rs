@@ -123,6 +123,7 @@ impl Market {
     /// Adopts a trial of this market in its present state. `funded` must cover [`Trial::funds_needed`], and any excess
     /// is released.
     pub(crate) fn commit_cash_out(&mut self, trial: Trial, funded: Minor, out: &mut Changes) -> CashedOut {
+        assert!(funded >= trial.funds_needed, "I2: a cash-out that needs {} has {funded}", trial.funds_needed);
         self.begin(out);
         (*self, *out) = (trial.market, trial.changes);
         self.margins += i128::from(funded.0);

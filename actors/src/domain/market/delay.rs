@@ -144,6 +144,7 @@ impl Market {
         self.check_caps(margin, after, event_exposure_others)?;
         self.check_funds(margin, self.margin_for(id, after), funded)?;
 
+        assert!(!funded.is_negative(), "I2: a delayed instruction of account {id} brings {funded}");
         let account = account.unwrap_or_else(|| self.accounts.enter(id));
         let moved = replaced.map(|old| self.order_ref(old).remaining());
         if let Some(old) = replaced {

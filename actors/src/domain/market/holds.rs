@@ -55,6 +55,7 @@ impl Market {
         for (account, payout) in &mut out.releases {
             if let Some((party, number)) = self.holds.get(account).zip(self.account_number(*account)) {
                 let kept = (*payout - party.unpaid).or_zero().min(party.gain);
+                assert!((Minor::ZERO..=*payout).contains(&kept), "I2: account {account} has only its payout withheld");
                 *payout -= kept;
                 self.account_mut(number).margin += kept;
                 self.margins += i128::from(kept.0);

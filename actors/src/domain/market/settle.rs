@@ -164,6 +164,7 @@ impl Market {
             return Err(Refusal::WrongState);
         }
         let (result, shares) = self.check_result(result)?;
+        assert_eq!(self.settlement.clearing, Minor::ZERO, "I5: the last settlement has cleared");
         self.settle_by(result, shares);
         let rounding = std::mem::take(&mut self.settlement.rounding);
         out.rounding -= rounding;

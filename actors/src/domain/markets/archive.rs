@@ -43,7 +43,7 @@ pub(crate) enum ArchiveState {
 }
 
 impl Markets {
-    /// Whether the market's answers come from [`Cell::search_answers`]: from shortly after its payout until it is final.
+    /// Whether the market's answers come from [`Cell::search_answers`](crate::domain::cell::Cell::search_answers): from shortly after its payout until it is final.
     pub fn is_sealed(&self, market: MarketId) -> bool {
         self.slot(market).is_some_and(MarketSlot::is_sealed)
     }

@@ -54,7 +54,7 @@ pub struct IndexedReplacement {
 pub struct Placement {
     pub order: OrderRequest,
     pub refs: OrderRefs,
-    /// Any other [version](MarketState::version) at execution gives `MARKET_CHANGED`, as a stale epoch does.
+    /// Any other version of the market at execution gives `MARKET_CHANGED`, as a stale epoch does.
     pub market_version: Option<u64>,
 }
 

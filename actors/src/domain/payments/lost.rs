@@ -3,7 +3,7 @@
 use super::{Host, NewPayment, Observation, Payment, PaymentId, Payments, postings::open_payment_case};
 use crate::domain::{
     base::WalletCall,
-    customers::{Customers, cases::Rule, create_account, restrictions::Standing},
+    customers::{Customers, accounts::create_account, cases::Rule, restrictions::Standing},
     retries::{
         references::{Key, Known, Stored},
         verdicts::Verdicts,

@@ -51,7 +51,7 @@ impl Sportsbook {
             BookMessage::Outcome(market, outcome) => self.learn_outcome(turn, market, outcome, Race::default()),
             BookMessage::OutcomeWith(market, outcome, race) => self.learn_outcome(turn, market, outcome, race),
             BookMessage::Ask { ticket, leg, risk, question } => {
-                let answer = self.answer_leg(turn, turn.now(), from, ticket, leg, risk, question);
+                let answer = self.answer_leg(turn, from, ticket, leg, risk, question);
                 self.send_to_book(
                     turn,
                     from,

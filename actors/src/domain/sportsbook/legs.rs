@@ -22,47 +22,46 @@ struct Offered<'a> {
 impl Sportsbook {
     pub(super) fn answer_leg(
         &mut self,
-        base: &Base,
-        now: Stamp,
+        turn: &impl Host,
         from: CellId,
         ticket: TicketId,
         leg: u8,
         risk: LegRisk,
         question: LegQuestion,
     ) -> Result<BookMessage, Refusal> {
+        let now = turn.now();
         let LegRisk { market: id, runner, .. } = risk;
         let is_multiple = risk.risk.multiples.is_positive();
         match question {
             LegQuestion::Reserve { terms: priced, good_until } => {
                 let Offered { market, listing, .. } =
-                    self.check_leg(base, now, good_until, id, runner, priced, is_multiple)?;
+                    self.check_leg(turn, good_until, id, runner, priced, is_multiple)?;
                 let is_handicap = listing.offer.as_ref().is_some_and(|offer| offer.each_way == Some(EachWay::HANDICAP));
                 let is_fed = listing.offer.as_ref().is_some_and(|offer| offer.source == OddsSource::Feed);
-                let (related, terms) = (related_keys(base, listing, market), LegTerms::of(market, is_handicap, is_fed));
-                let listing = self.listing_mut(base, id);
+                let (related, terms) = (related_keys(turn, listing, market), LegTerms::of(market, is_handicap, is_fed));
+                let listing = self.listing_mut(turn, id);
                 listing.reserve_both(risk)?;
                 if priced.each_way.is_some_and(|terms| terms.place_market == id) {
                     *listing.supplement.standard_terms.get_or_insert_default() |= is_handicap;
                 }
-                self.subscribe(base, from, id, priced.each_way);
+                self.subscribe(turn, from, id, priced.each_way);
                 Ok(BookMessage::Booked { ticket, leg, risk, related, terms })
             }
             LegQuestion::Quote { terms, delay_ms } => {
                 // The ticket's policy decides about a lower price.
                 let any_price = PricedLeg { price: 0, ..terms };
-                let Offered { market, price, .. } =
-                    self.check_leg(base, now, now, id, runner, any_price, is_multiple)?;
+                let Offered { market, price, .. } = self.check_leg(turn, now, id, runner, any_price, is_multiple)?;
                 if market.bet_delay_ms() > delay_ms {
                     return Err(Refusal::MarketChanged);
                 }
                 Ok(BookMessage::Quoted { ticket, leg, price })
             }
             LegQuestion::Raise => {
-                base.markets.unsettled_market(id)?;
-                let listing = self.listing_mut(base, id);
+                turn.markets.unsettled_market(id)?;
+                let listing = self.listing_mut(turn, id);
                 listing.reserve_both(risk)?;
                 let each_way = listing.offer.as_ref().and_then(|offer| offer.each_way);
-                self.share_risk_peak(base, id, each_way);
+                self.share_risk_peak(turn, id, each_way);
                 Ok(BookMessage::Raised { ticket, leg, risk })
             }
         }
@@ -71,44 +70,43 @@ impl Sportsbook {
     /// For a ticket without a booking.
     pub(super) fn reserve_leg(&mut self, turn: &mut impl Host, from: CellId, reservation: Reservation) {
         let Reservation { ticket, leg, .. } = reservation;
-        let answer = self.try_reserve(turn, turn.now(), from, reservation);
+        let answer = self.try_reserve(turn, from, reservation);
         self.send_to_book(turn, from, answer.unwrap_or_else(|refusal| BookMessage::Declined { ticket, leg, refusal }));
     }
 
     fn try_reserve(
         &mut self,
-        base: &Base,
-        now: Stamp,
+        turn: &impl Host,
         from: CellId,
         reservation: Reservation,
     ) -> Result<BookMessage, Refusal> {
         let Reservation { ticket, leg, exposure, terms, good_until } = reservation;
         let Exposure { market: id, runner, is_single, .. } = exposure;
-        let Offered { market, listing, .. } = self.check_leg(base, now, good_until, id, runner, terms, !is_single)?;
+        let Offered { market, listing, .. } = self.check_leg(turn, good_until, id, runner, terms, !is_single)?;
         // Only a booking can follow standard terms.
         if terms.each_way.is_some_and(|terms| terms.place_market == id) {
             return Err(Refusal::EachWayNotOffered);
         }
-        let related = related_keys(base, listing, market);
-        let listing = self.listing_mut(base, id);
+        let related = related_keys(turn, listing, market);
+        let listing = self.listing_mut(turn, id);
         listing.reserve(exposure)?;
         let deducted = listing.outcome.deducted;
-        self.subscribe(base, from, id, terms.each_way);
+        self.subscribe(turn, from, id, terms.each_way);
         Ok(BookMessage::Reserved { ticket, leg, exposure, related, deducted })
     }
 
     /// Checks that the market has the leg's epoch and each-way terms, and at least its price.
     fn check_leg<'a>(
         &'a self,
-        base: &'a Base,
-        now: Stamp,
+        turn: &'a impl Host,
         good_until: Stamp,
         id: MarketId,
         runner: RunnerId,
         terms: PricedLeg,
         is_multiple: bool,
     ) -> Result<Offered<'a>, Refusal> {
-        let market = base.markets.get(id).ok_or(Refusal::UnknownMarket)?;
+        let now = turn.now();
+        let market = turn.markets.get(id).ok_or(Refusal::UnknownMarket)?;
         if now > good_until {
             return Err(Refusal::Expired);
         }
@@ -118,16 +116,16 @@ impl Sportsbook {
         }
         market.require_runner(runner)?;
         let listing = self.listings.get(&id).ok_or(Refusal::NotOffered)?;
-        let board = self.board(base, now, listing, market);
+        let board = self.board(turn, now, listing, market);
         let price =
-            quote(base, now, listing, market, runner).filter(|_| board.has_quotes).ok_or(Refusal::NotOffered)?;
+            quote(turn, now, listing, market, runner).filter(|_| board.has_quotes).ok_or(Refusal::NotOffered)?;
         if price < terms.price {
             return Err(Refusal::PriceChanged);
         }
         if let Some(each_way) = terms.each_way {
             let has_runner = |place: &Market| place.require_runner(runner).is_ok();
             if board.each_way != Some(each_way)
-                || !base.markets.get(each_way.place_market).is_some_and(has_runner)
+                || !turn.markets.get(each_way.place_market).is_some_and(has_runner)
                 || (is_multiple && board.withheld == Some(Withheld::EachWayMultiples))
             {
                 return Err(Refusal::EachWayNotOffered);

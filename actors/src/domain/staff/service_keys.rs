@@ -8,9 +8,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
-use super::{AdminState, Staff};
+use super::{AdminState, Host, Staff};
 use crate::domain::{
-    base::Base,
     customers::{
         Customers,
         credentials::{Digest, UserName},
@@ -37,17 +36,17 @@ impl AdminState {
 
     pub(crate) fn add_service_key(
         &mut self,
-        base: &Base,
+        turn: &impl Host,
         customers: &mut Customers,
-        now: Stamp,
         key: StaffId,
         name: String,
         roles: Roles,
         (hash, grant): (Digest, Grant),
     ) -> Result<(), Refusal> {
+        let now = turn.now();
         // The maker may have been dismissed while the proposal waited.
         let is_entitled =
-            |maker| !matches!(maker, Actor::Staff(staff) if !self.roles_of(base, customers, staff).has(Role::Admin));
+            |maker| !matches!(maker, Actor::Staff(staff) if !self.roles_of(turn, customers, staff).has(Role::Admin));
         if !key.maker().is_some_and(is_entitled) || roles.has(Role::Admin) {
             return Err(Refusal::WrongState);
         }

@@ -13,7 +13,7 @@ use super::{
     rest,
     sse::{Message, Reader},
 };
-use crate::sys::text::trim;
+use crate::{protocol::endpoints, sys::text::trim};
 
 /// Three missed heartbeats mean that the node is down or frozen.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -110,7 +110,7 @@ impl Follower {
     /// When there is no target, or a target or the query is not usable.
     pub fn new(targets: &[Target], query: &Query) -> Result<Self, ClientError> {
         let nodes = HttpClient::for_each_node(targets)?;
-        let mut path = String::from("/v1/events?heartbeat=true");
+        let mut path = endpoints::streams::EVENTS.query("heartbeat", true).path;
         let types = query.types.iter().map(|name| url_safe("An event type", name).map(str::to_ascii_lowercase));
         let types: Vec<String> = types.collect::<Result<_, _>>()?;
         for (name, list) in [("types", types), ("cells", query.cells.iter().map(u16::to_string).collect())] {

@@ -17,7 +17,7 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use rustls_pki_types::ServerName;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use stakehold_actors::{
     api::{Details, Request, Response},
@@ -38,7 +38,10 @@ use super::{
     tls,
 };
 use crate::{
-    protocol::json::{Empty, accounts, acts::REASON, books, cluster, markets::Market, payments::ClusterCurrency},
+    protocol::{
+        endpoints::{self, NoBody, Prepared, tokens},
+        json::{Empty, accounts, acts::REASON, books, cluster, markets::Market, payments::ClusterCurrency},
+    },
     sys::{cleartext, text::trim},
 };
 
@@ -165,34 +168,33 @@ impl HttpClient {
         Self { reason, failover, ..self.clone() }
     }
 
-    /// Sends JSON, or nothing for `None`, and reads the JSON of a successful response.
-    pub async fn json<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<impl Serialize>,
-    ) -> Result<T, ClientError> {
-        let body = body.map(|body| serde_json::to_vec(&body).expect("plain data")).unwrap_or_default();
-        rest::read(&self.exchange(method, path, body.into()).await?)
+    /// Sends a request to an [endpoint](endpoints), and reads the JSON of a successful response.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn send<A: DeserializeOwned>(&self, request: impl Into<Prepared<NoBody, A>>) -> Result<A, ClientError> {
+        rest::read(&self.fetch(request).await?)
     }
 
-    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
-        self.json(Method::GET, path, None::<Empty>).await
+    /// As [`Self::send`], without decoding the body.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn fetch<A>(&self, request: impl Into<Prepared<NoBody, A>>) -> Result<Bytes, ClientError> {
+        let Prepared { method, path, body, .. } = request.into();
+        self.exchange(method, &path, body.into()).await
     }
 
     /// The decimals of the cluster's currency. A node without that route has two.
     pub async fn decimals(&self) -> Result<Decimals, ClientError> {
-        let (status, body) = self.dispatch(Method::GET, "/v1/currency", Bytes::new(), Repeat::Read).await?;
+        let Prepared { method, path, .. } = endpoints::payments::CURRENCY.at(());
+        let (status, body) = self.round_trip(method, &path, Bytes::new()).await?;
         match status.as_u16() {
             200 => Decimals::new(rest::read::<ClusterCurrency>(&body)?.decimals)
                 .ok_or_else(|| ClientError::Protocol("The cluster's currency has too many decimals.".into())),
             404 => Ok(Decimals::TWO),
             status => Err(rest::failure(status, &body)),
         }
-    }
-
-    pub async fn delete(&self, path: &str) -> Result<Empty, ClientError> {
-        self.json(Method::DELETE, path, None::<Empty>).await
     }
 
     /// Sends one request.
@@ -271,25 +273,19 @@ impl HttpClient {
         account: Option<AccountId>,
         name: String,
     ) -> Result<accounts::CreatedAccount, ClientError> {
-        let body = serde_json::to_vec(&accounts::CreateAccount { account, name }).expect("plain data");
-        rest::read(&self.exchange(Method::POST, "/v1/accounts", body.into()).await?)
+        self.send(endpoints::accounts::CREATE_ACCOUNT.with(&accounts::CreateAccount { account, name })).await
     }
 
     /// # Errors
     /// As for [`HttpClient::call`].
     pub async fn issue_token(&self, account: AccountId) -> Result<String, ClientError> {
-        let body = serde_json::to_vec(&Empty {}).expect("plain data");
-        let path = format!("/v1/accounts/{account}/tokens");
-        let issued: accounts::IssuedToken = rest::read(&self.exchange(Method::POST, &path, body.into()).await?)?;
-        Ok(issued.token)
+        Ok(self.send(tokens::ISSUE_TOKEN.at(account).with(&Empty {})).await?.token)
     }
 
     /// # Errors
     /// As for [`HttpClient::call`].
     pub async fn issue_operator_token(&self) -> Result<String, ClientError> {
-        let body = serde_json::to_vec(&Empty {}).expect("plain data");
-        let issued = self.exchange(Method::POST, "/v1/operator/tokens", body.into()).await?;
-        rest::read::<accounts::OperatorToken>(&issued).map(|issued| issued.token)
+        Ok(self.send(tokens::ISSUE_OPERATOR_TOKEN.with(&Empty {})).await?.token)
     }
 
     /// Revokes all tokens of an account or, for `None`, all operator tokens except this client's.
@@ -297,11 +293,8 @@ impl HttpClient {
     /// # Errors
     /// As for [`HttpClient::call`].
     pub async fn revoke_tokens(&self, account: Option<AccountId>) -> Result<(), ClientError> {
-        let path = match account {
-            Some(account) => format!("/v1/accounts/{account}/tokens"),
-            None => "/v1/operator/tokens".into(),
-        };
-        self.exchange(Method::DELETE, &path, Bytes::new()).await.map(drop)
+        let request = account.map_or(tokens::REVOKE_OPERATOR_TOKENS.into(), |id| tokens::REVOKE_TOKENS.at(id));
+        self.fetch(request).await.map(drop)
     }
 
     /// The cluster's status with the fields that only HTTP has, such as each cell's Raft group. Operator only.
@@ -309,7 +302,7 @@ impl HttpClient {
     /// # Errors
     /// As for [`HttpClient::call`].
     pub async fn cluster_status(&self) -> Result<cluster::Status, ClientError> {
-        rest::read(&self.exchange(Method::GET, "/v1/cluster", Bytes::new()).await?)
+        self.send(endpoints::cluster::CLUSTER).await
     }
 
     /// Sends a raw API request and returns the body of a successful response.
@@ -354,7 +347,7 @@ impl HttpClient {
         body: Bytes,
     ) -> Result<(StatusCode, Bytes), ClientError> {
         let whole = async {
-            let (response, sender) = self.send(method, path, body, None).await?;
+            let (response, sender) = self.transmit(method, path, body, None).await?;
             let status = response.status();
             let body = response.into_body().collect().await.map_err(|error| self.lost(&error))?.to_bytes();
             self.return_to_pool(sender);
@@ -366,7 +359,7 @@ impl HttpClient {
 
     /// Sends a GET and returns as soon as the headers arrive. The caller must bound the wait and the body's size.
     pub async fn get_streaming(&self, path: &str) -> Result<hyper::Response<Incoming>, ClientError> {
-        self.send(Method::GET, path, Bytes::new(), None).await.map(|(response, _)| response)
+        self.transmit(Method::GET, path, Bytes::new(), None).await.map(|(response, _)| response)
     }
 
     /// Subscribes to a market's feed, resuming after sequence number `last` if the node still can.
@@ -390,7 +383,7 @@ impl HttpClient {
 
     /// As [`Self::feed`], without decoding the events.
     pub async fn raw_feed(&self, market: MarketId, last: Option<u64>) -> Result<Reader, ClientError> {
-        match self.subscribe(&format!("/v1/markets/{market}/feed"), last, FEED_IDLE_TIMEOUT).await? {
+        match self.subscribe(&endpoints::markets::FEED.at(market).path, last, FEED_IDLE_TIMEOUT).await? {
             Subscription::Open { reader, .. } => Ok(*reader),
             Subscription::Refused { status, body } => Err(rest::failure(status, &body)),
         }
@@ -404,7 +397,7 @@ impl HttpClient {
         idle_timeout: Duration,
     ) -> Result<Subscription, ClientError> {
         let begun = async {
-            let (head, body) = self.send(Method::GET, path, Bytes::new(), last).await?.0.into_parts();
+            let (head, body) = self.transmit(Method::GET, path, Bytes::new(), last).await?.0.into_parts();
             if head.status.is_success() {
                 let reader = Box::new(Reader::new(body, self.address(), idle_timeout));
                 return Ok(Subscription::Open { headers: head.headers, reader });
@@ -416,7 +409,7 @@ impl HttpClient {
         tokio::time::timeout(SUBSCRIBE_TIMEOUT, begun).await.map_err(|_| late)?
     }
 
-    async fn send(
+    async fn transmit(
         &self,
         method: Method,
         path: &str,

@@ -8,9 +8,7 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
 use futures::future::join_all;
-use hyper::Method;
 use stakehold_actors::domain::types::MarketId;
 use stakehold_raft::CellId;
 use tokio::{
@@ -18,8 +16,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{ClientError, HttpClient, Target, rest};
-use crate::protocol::json::cluster::LedCells;
+use super::{ClientError, HttpClient, Target};
+use crate::protocol::endpoints;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const POLL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -146,7 +144,7 @@ impl Table {
 }
 
 pub(super) async fn cells_led_by(node: &HttpClient) -> Result<Vec<CellId>, ClientError> {
-    let led: LedCells = rest::read(&node.exchange(Method::GET, "/v1/leaders", Bytes::new()).await?)?;
+    let led = node.send(endpoints::node::LEADERS).await?;
     Ok(led.cells.into_iter().map(CellId).collect())
 }
 

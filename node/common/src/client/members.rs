@@ -8,13 +8,16 @@ use std::{
 
 use bytes::Bytes;
 use hyper::{Method, Uri};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
 use super::{ClientError, HttpClient, Target, cluster::is_transient, rest};
-use crate::protocol::json::{
-    self,
-    members::{ChangeMemberState, IssuedJoinToken, Members, NewJoinToken, UpdateMember, UpdatePlacementSettings},
+use crate::protocol::{
+    endpoints::{Endpoint, NoBody, Prepared, backup, members},
+    json::{
+        self,
+        members::{ChangeMemberState, IssuedJoinToken, Members, NewJoinToken, UpdateMember, UpdatePlacementSettings},
+    },
 };
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -46,7 +49,7 @@ impl MemberClient {
 
     /// The members as one node sees them. If that node is cut off, the next call begins with another.
     pub async fn list(&self) -> Result<Members, ClientError> {
-        let members: Members = self.get("/nodes").await?;
+        let members = self.send(members::LIST).await?;
         let mut nodes = self.nodes();
         let source = nodes.all[nodes.first].0.clone();
         if !members.has_meta_leader() {
@@ -66,39 +69,39 @@ impl MemberClient {
         Ok(members)
     }
 
-    /// Reads `/v1/cluster` followed by `path`.
-    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
-        self.send(Method::GET, path, Bytes::new()).await
-    }
-
     /// A repeated attempt may leave a token that nobody has seen, which expires unused.
     pub async fn create_token(&self, token: &NewJoinToken) -> Result<IssuedJoinToken, ClientError> {
-        self.post("/join-tokens", token).await
+        self.send(members::CREATE_TOKEN.with(token)).await
     }
 
     pub async fn revoke_tokens(&self) -> Result<Members, ClientError> {
-        self.send(Method::DELETE, "/join-tokens", Bytes::new()).await
+        self.send(members::REVOKE_TOKENS).await
     }
 
-    /// `action` is `drain`, `undrain` or `decommission`.
-    pub async fn change_state(&self, node: u16, action: &str, dry_run: bool) -> Result<Members, ClientError> {
-        self.post(&format!("/nodes/{node}/{action}"), &ChangeMemberState { dry_run }).await
+    /// Drains, undrains or decommissions a node.
+    pub async fn change_state(
+        &self,
+        node: u16,
+        action: Endpoint<u64, ChangeMemberState, Members>,
+        dry_run: bool,
+    ) -> Result<Members, ClientError> {
+        self.send(action.at(node.into()).with(&ChangeMemberState { dry_run })).await
     }
 
     pub async fn update(&self, node: u16, update: &UpdateMember) -> Result<Members, ClientError> {
-        self.post(&format!("/nodes/{node}"), update).await
+        self.send(members::UPDATE.at(node.into()).with(update)).await
     }
 
     pub async fn configure(&self, settings: &UpdatePlacementSettings) -> Result<Members, ClientError> {
-        self.post("/settings", settings).await
+        self.send(members::CONFIGURE.with(settings)).await
     }
 
     pub async fn rebalance(&self, dry_run: bool) -> Result<Members, ClientError> {
-        self.post("/rebalance", &ChangeMemberState { dry_run }).await
+        self.send(members::REBALANCE.with(&ChangeMemberState { dry_run })).await
     }
 
     pub async fn report_backup(&self, restorable_at: u64) -> Result<(), ClientError> {
-        self.post::<json::Empty>("/backup", &json::backup::BackupReport { restorable_at }).await.map(drop)
+        self.send(backup::REPORT.with(&json::backup::BackupReport { restorable_at })).await.map(drop)
     }
 
     /// A client with the first target's credentials, for the address of a member.
@@ -114,12 +117,10 @@ impl MemberClient {
         HttpClient::new(&Target { http: url.into(), ..source })
     }
 
-    async fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, ClientError> {
-        self.send(Method::POST, path, json::bytes(body).into()).await
-    }
-
-    async fn send<T: DeserializeOwned>(&self, method: Method, path: &str, body: Bytes) -> Result<T, ClientError> {
-        let path = format!("/v1/cluster{path}");
+    /// Sends a request that is safe to repeat.
+    pub async fn send<A: DeserializeOwned>(&self, request: impl Into<Prepared<NoBody, A>>) -> Result<A, ClientError> {
+        let Prepared { method, path, body, .. } = request.into();
+        let body = Bytes::from(body);
         let limit = if method == Method::GET { READ_TIMEOUT } else { WRITE_TIMEOUT };
         let (first, clients) = {
             let nodes = self.nodes();

@@ -1,14 +1,13 @@
-//! Maps API requests to HTTP and decodes the responses. It mirrors the server's route table, and a test sends every
-//! request through both.
+//! Maps each API request to its [endpoint](crate::protocol::endpoints), and decodes the responses. A test sends every
+//! request through this and the endpoint's reader.
 
 mod decode;
 mod matches;
 mod payments;
 mod sportsbook;
-mod url;
 
 use hyper::Method;
-use serde::{Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
@@ -21,25 +20,21 @@ use stakehold_actors::{
     },
 };
 
-use self::{
-    decode::{account_view, cancelled, done, market, order_view, orders_list, placed, receipt},
-    url::Url,
-};
 pub(super) use self::{
     decode::{batch_refusal, details},
     sportsbook::ticket_refusal,
 };
 use super::ClientError;
 use crate::protocol::{
-    json::{
-        Empty, ErrorBody, accounts, all, batches, books, cash_out, catalogue, changes, cluster, market_data, markets,
-        orders, protection, word,
+    endpoints::{
+        NoBody, Prepared, accounts, batches, cash_out, catalogue, cleared, cluster, market_data, markets, orders,
+        protection,
     },
+    json::{self, Empty, ErrorBody, all, word},
     problem::Problem,
 };
 
 /// An encoded HTTP request and the decoder for its response.
-#[derive(Debug)]
 pub struct Outgoing {
     pub method: Method,
     pub path: String,
@@ -48,19 +43,15 @@ pub struct Outgoing {
 }
 
 /// Decodes the body of a successful response.
-pub type Decode = fn(&[u8]) -> Result<Response, ClientError>;
+pub type Decode = Box<dyn FnOnce(&[u8]) -> Decoded + Send>;
 
-fn get(path: String, decode: Decode) -> Outgoing {
-    Outgoing { method: Method::GET, path, body: Vec::new(), decode }
-}
+type Decoded = Result<Response, ClientError>;
 
-fn send<T: Serialize>(method: Method, path: String, body: &T, decode: Decode) -> Outgoing {
-    // Plain structs with string keys: serialising them to memory cannot fail.
-    Outgoing { method, path, body: serde_json::to_vec(body).expect("plain data"), decode }
-}
-
-fn post<T: Serialize>(path: String, body: &T, decode: Decode) -> Outgoing {
-    send(Method::POST, path, body, decode)
+impl<A: DeserializeOwned> Prepared<NoBody, A> {
+    fn reading(self, decode: impl FnOnce(A) -> Decoded + Send + 'static) -> Outgoing {
+        let Self { method, path, body, .. } = self;
+        Outgoing { method, path, body, decode: Box::new(|bytes| decode(read(bytes)?)) }
+    }
 }
 
 /// Encodes an API request as HTTP.
@@ -69,7 +60,7 @@ pub fn outgoing(request: Request) -> Outgoing {
     match request {
         R::Place { account, market, reference, orders } => place(account, market, reference, all(orders), None),
         R::PlaceWith { account, market, reference, orders, market_version } => {
-            let orders = orders.into_iter().map(|(order, refs)| orders::PlaceOrder {
+            let orders = orders.into_iter().map(|(order, refs)| json::orders::PlaceOrder {
                 order_ref: refs.order_ref,
                 strategy_ref: refs.strategy_ref,
                 ..order.into()
@@ -77,12 +68,11 @@ pub fn outgoing(request: Request) -> Outgoing {
             place(account, market, reference, orders.collect(), market_version)
         }
         R::Cancel { account, market, orders } => {
-            let orders = orders.into_iter().map(Into::into).collect();
-            let body = changes::Cancel { account: Some(account), orders };
-            post(format!("/v1/markets/{market}/orders/cancel"), &body, cancelled)
+            let body = json::changes::Cancel { account: Some(account), orders: all(orders) };
+            orders::CANCEL.at(market).with(&body).reading(decode::cancelled)
         }
         R::CancelAll { account, market } => {
-            post("/v1/orders/cancel-all".into(), &changes::CancelAll { account: Some(account), market }, cancelled)
+            orders::CANCEL_ALL.with(&orders::CancelAll { account: Some(account), market }).reading(decode::cancelled)
         }
         R::Replace { account, market, order, price, reference } => {
             replace(account, market, order, price, reference, None)
@@ -91,113 +81,181 @@ pub fn outgoing(request: Request) -> Outgoing {
             replace(account, market, order, price, reference, Some(market_version))
         }
         R::SetPersistence { account, market, order, persistence } => {
-            let body = changes::ChangePersistence { account: Some(account), persistence };
-            send(Method::PUT, format!("/v1/markets/{market}/orders/{order}/persistence"), &body, order_view)
+            let body = orders::ChangePersistence { account: Some(account), persistence };
+            orders::PERSISTENCE.at((market, order)).with(&body).reading(decode::order)
         }
         R::ListOrders { account, market } => {
-            Url::new("/v1/orders").with("account", account).each("market", market).get(orders_list)
+            orders::LIST_ORDERS.query("account", account).each("market", market).reading(decode::orders)
         }
         R::PageOrders { account, market, page } => {
-            Url::new("/v1/orders").with("account", account).each("market", market).page(page).get(orders_list)
+            orders::LIST_ORDERS.query("account", account).each("market", market).page(page).reading(decode::orders)
+        }
+        R::GetOrder { account, order } => {
+            orders::ORDER.at(order).each("account", account).reading(decode::order_detail)
+        }
+        R::MarketOrders { account, market, page } => {
+            orders::MARKET_ORDERS.at(market).each("account", account).page(page).reading(decode::order_details)
         }
         R::Heartbeat { account, timeout_ms } => {
-            post("/v1/heartbeat".into(), &accounts::Heartbeat { account: Some(account), timeout_ms, nonce: None }, done)
+            let body = orders::Heartbeat { account: Some(account), timeout_ms, nonce: None };
+            orders::HEARTBEAT.with(&body).reading(|_| Ok(Response::Done))
         }
+        R::RenewHeartbeat { account, timeout_ms, nonce } => {
+            let body = orders::Heartbeat { account: Some(account), timeout_ms, nonce: Some(nonce) };
+            orders::HEARTBEAT.with(&body).reading(|report| Ok(Response::Heartbeat { expired_at: report.expired_at }))
+        }
+        R::PlaceBatch(batch) => {
+            let Batch { account, market, reference, nonce, market_version, orders } = *batch;
+            let (account, reference) = (Some(account), Some(reference));
+            let body = json::batches::PlaceBatch { account, reference, nonce, orders: all(orders), market_version };
+            batches::PLACE.at(market).with(&body).reading(|placed| Ok(Response::Batch(Ok(all(placed.orders)))))
+        }
+        R::ReplaceAll { account, market, reference, nonce, orders, market_version } => {
+            let orders = orders.into_iter().map(|(order, price)| json::batches::NewPrice { order, price }).collect();
+            let (account, reference) = (Some(account), Some(reference));
+            let body = json::batches::ReplaceOrders { account, reference, nonce, orders, market_version };
+            batches::REPLACE.at(market).with(&body).reading(decode::placed)
+        }
+        R::Amend(call) => {
+            let Amendments { account, market, reference, nonce, changes } = *call;
+            let body = json::batches::AmendOrders { account: Some(account), reference, nonce, orders: all(changes) };
+            batches::AMEND.at(market).with(&body).reading(decode::cancelled)
+        }
+        R::CashOut(call) => {
+            let CashOut { account, market, reference, share_bp, min_value, market_version } = *call;
+            let (account, reference, any_price) = (Some(account), Some(reference), false);
+            let body = json::cash_out::CashOut { account, reference, share_bp, min_value, any_price, market_version };
+            cash_out::CASH_OUT.at(market).with(&body).reading(|done| Ok(Response::CashedOut(done.into())))
+        }
+        R::QuoteCashOut { account, market, share_bp } => {
+            let request = cash_out::QUOTE.at(market).query("account", account).query("share_bp", share_bp);
+            request.reading(|quote| Ok(Response::CashOutQuote(quote.into())))
+        }
+
         R::CreateAccount { account, name } => {
-            let body = accounts::CreateAccount { account: Some(account), name };
+            let body = json::accounts::CreateAccount { account: Some(account), name };
             // This drops the new token; `HttpClient::create_account` returns it.
-            post("/v1/accounts".into(), &body, |bytes| read::<accounts::CreatedAccount>(bytes).map(|_| Response::Done))
+            accounts::CREATE_ACCOUNT.with(&body).reading(|_| Ok(Response::Done))
         }
-        R::GetAccount { account } => get(format!("/v1/accounts/{account}"), account_view),
+        R::GetAccount { account } => accounts::ACCOUNT.at(account).reading(decode::account),
+        R::GetFunds { account } => accounts::FUNDS.at(account).reading(decode::funds),
+        // It has no endpoint of its own; this one waits for all of the account's markets.
+        R::AwaitCredits { account, .. } => accounts::FUNDS.at(account).reading(decode::credited),
+        R::ListAccounts { after, limit } => {
+            let request = accounts::ACCOUNTS.query("limit", limit).each("after", after);
+            request.reading(|list| Ok(Response::Accounts(all(list.accounts))))
+        }
         R::Deposit { account, amount, reference } => {
             let body = accounts::MoveMoney { amount, reference: Some(reference) };
-            post(format!("/v1/accounts/{account}/deposit"), &body, receipt)
+            accounts::DEPOSIT.at(account).with(&body).reading(decode::receipt)
         }
         R::Withdraw { account, amount, reference } => {
             let body = accounts::MoveMoney { amount, reference: Some(reference) };
-            post(format!("/v1/accounts/{account}/withdraw"), &body, receipt)
+            accounts::WITHDRAW.at(account).with(&body).reading(decode::receipt)
         }
-        R::Payment(request) => payments::outgoing(request),
         R::SetAccountCap { account, cap, reference } => {
             let body = accounts::SetCap { cap, reference: Some(reference) };
-            send(Method::PUT, format!("/v1/accounts/{account}/cap"), &body, account_view)
+            accounts::SET_CAP.at(account).with(&body).reading(decode::account)
         }
         R::SetAccountDiscount { account, discount_bp, reference } => {
             let body = accounts::SetDiscount { discount_bp, reference: Some(reference) };
-            send(Method::PUT, format!("/v1/accounts/{account}/discount"), &body, account_view)
+            accounts::SET_DISCOUNT.at(account).with(&body).reading(decode::account)
         }
         R::Statement { account, before, limit } => {
-            let before = before.map(|before| format!("&before={before}")).unwrap_or_default();
-            get(format!("/v1/accounts/{account}/statement?limit={limit}{before}"), |bytes| {
-                let statement: accounts::Statement = read(bytes)?;
-                Ok(Response::Statement { lines: statement.lines.into_iter().map(Into::into).collect() })
-            })
+            let request = accounts::STATEMENT.at(account).query("limit", limit).each("before", before);
+            request.reading(|statement| Ok(Response::Statement { lines: all(statement.lines) }))
         }
+        R::ClearedMarkets { account, before, limit } => {
+            cleared::MARKETS.at(account).each("cursor", before).query("limit", limit).reading(decode::cleared_markets)
+        }
+        R::GetCleared { account, market, first } => {
+            cleared::MARKET.at((account, market)).query("first", first).reading(decode::cleared)
+        }
+        R::GetProtection { account } => protection::LIMITS.at(account).reading(decode::protection),
+        R::Protect { account, change } => protect(account, change).reading(decode::protection),
+        R::Payment(request) => payments::outgoing(request),
+
         R::CreateMarket { definition, reference } => {
-            post("/v1/markets".into(), &markets::CreateMarket::from_parts(*definition, Some(reference)), market)
+            let body = json::markets::CreateMarket::from_parts(*definition, Some(reference));
+            markets::CREATE_MARKET.with(&body).reading(decode::market)
         }
         R::CreateMarketWith { definition, options, reference } => {
-            let body =
-                markets::CreateMarket::from_parts(*definition, Some(reference)).with_catalogue(*options.catalogue);
-            post("/v1/markets".into(), &markets::CreateMarket { non_runners: options.non_runners, ..body }, market)
+            let mut body = json::markets::CreateMarket::from_parts(*definition, Some(reference))
+                .with_catalogue(*options.catalogue);
+            body.non_runners = options.non_runners;
+            markets::CREATE_MARKET.with(&body).reading(decode::market)
         }
-        R::ListMarkets => get("/v1/markets".into(), |bytes| {
-            let list: markets::Markets = read(bytes)?;
-            Ok(Response::Markets(list.markets.into_iter().map(Into::into).collect()))
-        }),
-        R::GetMarket { market: id } => get(format!("/v1/markets/{id}"), market),
-        R::Book { market: id } => {
-            get(format!("/v1/markets/{id}/book"), |bytes| Ok(Response::Book(read::<books::Book>(bytes)?.into())))
+        R::GetMarket { market } => markets::MARKET.at(market).reading(decode::market),
+        R::GetMarketState { market } => markets::MARKET.at(market).reading(decode::market_state),
+        R::Book { market } => markets::BOOK.at(market).reading(decode::book),
+        R::Depth { market, depth, traded } => {
+            markets::BOOK.at(market).each("depth", depth).query("traded", traded).reading(decode::depth)
         }
-        R::OpenMarket { market: id } => post(format!("/v1/markets/{id}/open"), &Empty {}, market),
-        R::SuspendMarket { market: id } => post(format!("/v1/markets/{id}/suspend"), &Empty {}, market),
-        R::Finalise { market: id } => post(format!("/v1/markets/{id}/finalise"), &Empty {}, market),
-        R::TurnInPlay { market: id, bet_delay_s } => {
-            let body = markets::TurnInPlay { bet_delay_s: Some(bet_delay_s) };
-            post(format!("/v1/markets/{id}/in-play"), &body, market)
+        R::OpenMarket { market } => markets::OPEN.at(market).with(&Empty {}).reading(decode::market),
+        R::SuspendMarket { market } => markets::SUSPEND.at(market).with(&Empty {}).reading(decode::market),
+        R::Reconcile { market } => markets::RECONCILE.at(market).with(&Empty {}).reading(decode::market),
+        R::Finalise { market } => markets::FINALISE.at(market).with(&Empty {}).reading(decode::market),
+        R::TurnInPlay { market, bet_delay_s } => {
+            let body = json::markets::TurnInPlay { bet_delay_s: Some(bet_delay_s) };
+            markets::IN_PLAY.at(market).with(&body).reading(decode::market)
         }
-        R::Settle { market: id, result, reference } => {
-            post(format!("/v1/markets/{id}/settle"), &markets::Settle::from_result(result, reference), market)
+        R::Settle { market, result, reference } => {
+            let body = json::markets::Settle::from_result(result, reference);
+            markets::SETTLE.at(market).with(&body).reading(decode::market)
         }
-        R::Resettle { market: id, result, reference } => {
-            post(format!("/v1/markets/{id}/resettle"), &markets::Settle::from_result(result, reference), market)
+        R::Resettle { market, result, reference } => {
+            let body = json::markets::Settle::from_result(result, reference);
+            markets::RESETTLE.at(market).with(&body).reading(decode::market)
         }
-        R::RemoveRunner { market: id, runner, factor, reference } => {
-            let body = markets::RemoveRunner { runner, factor, others: Vec::new(), reference: Some(reference) };
-            post(format!("/v1/markets/{id}/remove-runner"), &body, market)
+        R::RemoveRunner { market, runner, factor, reference } => {
+            let body = json::markets::RemoveRunner { runner, factor, others: Vec::new(), reference: Some(reference) };
+            markets::REMOVE_RUNNER.at(market).with(&body).reading(decode::market)
         }
-        R::Status => {
-            get("/v1/cluster".into(), |bytes| Ok(Response::Status(Box::new(read::<cluster::Status>(bytes)?.into()))))
+        R::GetDelayRules { market } => markets::DELAY_RULES.at(market).reading(decode::delay_rules),
+        R::SetDelayRules { market, rules } => {
+            markets::SET_DELAY_RULES.at(market).with(&rules.into()).reading(decode::delay_rules)
         }
-        R::Audit => {
-            get("/v1/audit".into(), |bytes| Ok(Response::Audit(Box::new(read::<cluster::Audit>(bytes)?.into()))))
+        R::Position { account, market } => {
+            let request = market_data::POSITION.at(market).query("account", account);
+            request.reading(|position| Ok(Response::Position(position.into())))
         }
-        R::ListAccounts { after, limit } => {
-            let after = after.map(|after| format!("&after={after}")).unwrap_or_default();
-            get(format!("/v1/accounts?limit={limit}{after}"), |bytes| {
-                let list: accounts::Accounts = read(bytes)?;
-                Ok(Response::Accounts(list.accounts.into_iter().map(Into::into).collect()))
-            })
+        R::PriceHistory { market, query } => market_data::PRICES
+            .at(market)
+            .each("runner", query.runner)
+            .range(query.range)
+            .query("bucket_ms", query.bucket_ms)
+            .reading(|prices| Ok(Response::PriceHistory(all(prices.runners)))),
+        R::Trades { market, query } => market_data::TRADES
+            .at(market)
+            .query("after", query.after)
+            .query("through", query.through)
+            .each("cursor", query.resume.map(json::market_data::trade_cursor))
+            .query("limit", query.limit)
+            .reading(decode::trades),
+        R::StartingPrices { market } => {
+            market_data::STARTING_PRICES.at(market).reading(|prices| Ok(Response::StartingPrices(prices.into())))
         }
+
         R::PutEvent { event, reference } => {
-            let path = format!("/v1/catalogue/events/{}", event.event);
-            send(Method::PUT, path, &catalogue::PutEvent::new(*event, reference), decode::event)
+            let request = catalogue::PUT_EVENT.at(event.event);
+            request.with(&json::catalogue::PutEvent::new(*event, reference)).reading(decode::event)
         }
-        R::GetEvent { event } => get(format!("/v1/catalogue/events/{event}"), decode::event),
-        R::ListEvents { filter, after, limit } => Url::new("/v1/catalogue/events")
+        R::GetEvent { event } => catalogue::EVENT.at(event).reading(decode::event),
+        R::ListEvents { filter, after, limit } => catalogue::EVENTS
             .each("sports", filter.sports)
             .each("competitions", filter.competitions)
             .each("countries", filter.countries)
             .each("text", filter.text)
             .range(filter.open_date)
             .each("after", after)
-            .with("limit", limit)
-            .get(decode::events),
-        R::UpdateMarket { market: id, update, reference } => {
-            post(format!("/v1/markets/{id}/update"), &catalogue::UpdateMarket::new(*update, reference), market)
+            .query("limit", limit)
+            .reading(decode::events),
+        R::UpdateMarket { market, update, reference } => {
+            let body = json::catalogue::UpdateMarket::new(*update, reference);
+            catalogue::UPDATE_MARKET.at(market).with(&body).reading(decode::market)
         }
-        R::GetMarketState { market } => get(format!("/v1/markets/{market}"), decode::market_state),
-        R::FindMarkets { filter, after, limit } => Url::new("/v1/markets")
+        R::ListMarkets => catalogue::MARKETS.at(()).reading(|list| Ok(Response::Markets(all(list.markets)))),
+        R::FindMarkets { filter, after, limit } => catalogue::MARKETS
             .each("events", filter.events)
             .each("sports", filter.sports)
             .each("competitions", filter.competitions)
@@ -206,120 +264,41 @@ pub fn outgoing(request: Request) -> Outgoing {
             .each("in_play", filter.in_play)
             .each("text", filter.text)
             .range(filter.market_time)
-            .with("include_final", filter.include_final)
+            .query("include_final", filter.include_final)
             .each("after", after)
-            .with("limit", limit)
-            .get(decode::market_rows),
-        R::Browse(query) => Url::new("/v1/catalogue/markets")
-            .with("text", query.text)
+            .query("limit", limit)
+            .reading(decode::market_rows),
+        R::Browse(query) => catalogue::BROWSE
+            .query("text", query.text)
             .each("sport", query.sport)
             .each("competition", query.competition)
             .each("event", query.event)
             .each("statuses", query.statuses.iter().map(word))
             .each("in_play", query.in_play)
-            .with("offered", query.offered)
-            .with("per_event", query.per_event)
-            .each("cursor", query.after.map(crate::protocol::json::browse::cursor))
-            .with("limit", query.limit)
-            .get(decode::browsed),
-        R::GetOrder { account, order } => {
-            Url::new(format!("/v1/orders/{order}")).each("account", account).get(decode::order_detail)
-        }
-        R::MarketOrders { account, market, page } => Url::new(format!("/v1/markets/{market}/orders"))
-            .each("account", account)
-            .page(page)
-            .get(decode::order_details),
-        R::ClearedMarkets { account, before, limit } => Url::new(format!("/v1/accounts/{account}/cleared"))
-            .each("cursor", before)
-            .with("limit", limit)
-            .get(decode::cleared_markets),
-        R::GetCleared { account, market, first } => {
-            get(format!("/v1/accounts/{account}/cleared/{market}?first={first}"), decode::cleared)
-        }
-        R::Position { account, market } => {
-            get(format!("/v1/markets/{market}/position?account={account}"), decode::position)
-        }
-        R::Depth { market, depth, traded } => Url::new(format!("/v1/markets/{market}/book"))
-            .each("depth", depth)
-            .with("traded", traded)
-            .get(decode::depth),
-        R::PriceHistory { market, query } => Url::new(format!("/v1/markets/{market}/prices"))
-            .each("runner", query.runner)
-            .range(query.range)
-            .with("bucket_ms", query.bucket_ms)
-            .get(decode::prices),
-        R::Trades { market, query } => Url::new(format!("/v1/markets/{market}/trades"))
-            .with("after", query.after)
-            .with("through", query.through)
-            .each("cursor", query.resume.map(market_data::trade_cursor))
-            .with("limit", query.limit)
-            .get(decode::trades),
-        R::PlaceBatch(batch) => {
-            let Batch { account, market, reference, nonce, market_version, orders } = *batch;
-            let (account, reference) = (Some(account), Some(reference));
-            let body = batches::PlaceBatch { account, reference, nonce, orders: all(orders), market_version };
-            post(format!("/v1/markets/{market}/orders/batch"), &body, decode::batch)
-        }
-        R::ReplaceAll { account, market, reference, nonce, orders, market_version } => {
-            let orders = orders.into_iter().map(|(order, price)| batches::NewPrice { order, price }).collect();
-            let body = batches::ReplaceOrders {
-                account: Some(account),
-                reference: Some(reference),
-                nonce,
-                orders,
-                market_version,
-            };
-            post(format!("/v1/markets/{market}/orders/replace"), &body, placed)
-        }
-        R::Amend(call) => {
-            let Amendments { account, market, reference, nonce, changes } = *call;
-            let body = batches::AmendOrders { account: Some(account), reference, nonce, orders: all(changes) };
-            post(format!("/v1/markets/{market}/orders/amend"), &body, cancelled)
-        }
-        R::RenewHeartbeat { account, timeout_ms, nonce } => {
-            let body = accounts::Heartbeat { account: Some(account), timeout_ms, nonce: Some(nonce) };
-            post("/v1/heartbeat".into(), &body, decode::heartbeat)
-        }
-        R::GetFunds { account } => get(format!("/v1/accounts/{account}/funds"), decode::funds),
-        // It has no route of its own; this one waits for all of the account's markets.
-        R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
-        R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
-        R::GetMatch { event } => get(format!("/v1/matches/{event}"), matches::view),
+            .query("offered", query.offered)
+            .query("per_event", query.per_event)
+            .each("cursor", query.after.map(json::browse::cursor))
+            .query("limit", query.limit)
+            .reading(decode::browsed),
+        R::GetMatch { event } => matches::show(event),
         R::Match(call) => matches::outgoing(*call, false),
         R::ConfirmedMatch(call) => matches::outgoing(*call, true),
-        R::GetDelayRules { market } => get(format!("/v1/markets/{market}/delay-rules"), decode::delay_rules),
-        R::SetDelayRules { market, rules } => send(
-            Method::PUT,
-            format!("/v1/markets/{market}/delay-rules"),
-            &markets::MarketDelayRules::from(rules),
-            decode::delay_rules,
-        ),
-        R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
-        R::CashOut(call) => {
-            let CashOut { account, market, reference, share_bp, min_value, market_version } = *call;
-            let (account, reference) = (Some(account), Some(reference));
-            let body = cash_out::CashOut { account, reference, share_bp, min_value, any_price: false, market_version };
-            post(format!("/v1/markets/{market}/cash-out"), &body, decode::cashed_out)
-        }
-        R::QuoteCashOut { account, market, share_bp } => {
-            get(format!("/v1/markets/{market}/cash-out?account={account}&share_bp={share_bp}"), decode::cash_out_quote)
-        }
-        R::GetProtection { account } => get(format!("/v1/accounts/{account}/limits"), decode::protection),
-        R::Protect { account, change } => protect(account, change),
         R::Sportsbook(request) => sportsbook::outgoing(*request),
+
+        R::Status => cluster::CLUSTER.at(()).reading(|status| Ok(Response::Status(Box::new(status.into())))),
+        R::Audit => cluster::AUDIT.at(()).reading(|audit| Ok(Response::Audit(Box::new(audit.into())))),
     }
 }
 
-fn protect(account: AccountId, change: ProtectionChange) -> Outgoing {
-    let (path, decode) = (|route| format!("/v1/accounts/{account}/{route}"), decode::protection);
+fn protect(account: AccountId, change: ProtectionChange) -> Prepared<NoBody, json::protection::Protection> {
     match change {
         ProtectionChange::SetLimit { key: LimitKey { kind, period }, amount } => {
-            send(Method::PUT, path("limits"), &protection::SetLimit { kind, period, amount }, decode)
+            protection::SET_LIMIT.at(account).with(&protection::SetLimit { kind, period, amount })
         }
-        ProtectionChange::ConfirmLimits => post(path("limits/confirm"), &Empty {}, decode),
-        ProtectionChange::TimeOut { hours } => post(path("time-out"), &protection::TimeOut { hours }, decode),
-        ProtectionChange::Exclude { months } => post(path("exclusion"), &protection::Exclude { months }, decode),
-        ProtectionChange::RequestReturn => post(path("exclusion/return"), &Empty {}, decode),
+        ProtectionChange::ConfirmLimits => protection::CONFIRM_LIMITS.at(account).with(&Empty {}),
+        ProtectionChange::TimeOut { hours } => protection::TIME_OUT.at(account).with(&protection::TimeOut { hours }),
+        ProtectionChange::Exclude { months } => protection::EXCLUDE.at(account).with(&protection::Exclude { months }),
+        ProtectionChange::RequestReturn => protection::REQUEST_RETURN.at(account).with(&Empty {}),
     }
 }
 
@@ -327,17 +306,12 @@ fn place(
     account: AccountId,
     market: MarketId,
     reference: Reference,
-    orders: Vec<orders::PlaceOrder>,
+    orders: Vec<json::orders::PlaceOrder>,
     market_version: Option<u64>,
 ) -> Outgoing {
-    let body = orders::Place {
-        reference: Some(reference),
-        account: Some(account),
-        orders: Some(orders),
-        market_version,
-        ..orders::Place::default()
-    };
-    post(format!("/v1/markets/{market}/orders"), &body, placed)
+    let (account, reference, orders) = (Some(account), Some(reference), Some(orders));
+    let body = json::orders::Place { account, reference, orders, market_version, ..Default::default() };
+    orders::PLACE.at(market).with(&body).reading(decode::placed)
 }
 
 fn replace(
@@ -348,8 +322,8 @@ fn replace(
     reference: Reference,
     market_version: Option<u64>,
 ) -> Outgoing {
-    let body = changes::Replace { account: Some(account), price, reference: Some(reference), market_version };
-    post(format!("/v1/markets/{market}/orders/{order}/replace"), &body, order_view)
+    let body = orders::Replace { account: Some(account), price, reference: Some(reference), market_version };
+    orders::REPLACE.at((market, order)).with(&body).reading(decode::order)
 }
 
 /// Decodes a JSON response body.

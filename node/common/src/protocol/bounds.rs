@@ -2,7 +2,7 @@
 //! exchange's rules are checked separately.
 
 use stakehold_actors::{
-    api::Request,
+    api::{Bounds, Request},
     domain::{
         deadlines::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
         listing::catalogue::MarketUpdate,
@@ -29,87 +29,48 @@ pub const NAME_CHARACTERS_MAX: usize = 100;
 /// A message that names the offending field.
 pub fn check(request: &Request) -> Result<(), String> {
     request.validate().map_err(|invalid| invalid.to_string())?;
-    match request {
-        Request::Place { orders, .. } => count(orders.len()),
-        Request::PlaceWith { orders, .. } => count(orders.len()),
-        Request::Cancel { orders, .. } => count(orders.len()),
-        Request::Statement { limit, .. } if !(1..=STATEMENT_LINES_MAX).contains(limit) => {
-            Err(format!("`limit` is between 1 and {STATEMENT_LINES_MAX}, not {limit}."))
+    match request.spec().bounds {
+        Bounds::Orders(orders) => count(orders),
+        Bounds::LabelledOrders(orders) => count(orders.len()),
+        Bounds::StatementLines(limit) => page(limit, STATEMENT_LINES_MAX),
+        Bounds::Accounts(limit) => page(limit, ACCOUNTS_MAX),
+        Bounds::OrdersPage(..=ORDERS_PAGE_MAX) => Ok(()),
+        Bounds::OrdersPage(limit) => Err(format!("`limit` is at most {ORDERS_PAGE_MAX}, not {limit}.")),
+        Bounds::Heartbeat(timeout_ms) => heartbeat(timeout_ms),
+        Bounds::NewAccount(account, name) => new_account(account, name),
+        Bounds::NewMarket(definition, options) => {
+            new_market(definition).and(time("market_time", options.and_then(|options| options.catalogue.market_time)))
         }
-        Request::ListAccounts { limit, .. } if !(1..=ACCOUNTS_MAX).contains(limit) => {
-            Err(format!("`limit` is between 1 and {ACCOUNTS_MAX}, not {limit}."))
-        }
-        Request::PageOrders { page, .. } if page.limit > ORDERS_PAGE_MAX => {
-            Err(format!("`limit` is at most {ORDERS_PAGE_MAX}, not {}.", page.limit))
-        }
-        Request::Heartbeat { timeout_ms, .. } | Request::RenewHeartbeat { timeout_ms, .. } => heartbeat(*timeout_ms),
-        Request::CreateAccount { account, name } => new_account(*account, name),
-        Request::CreateMarket { definition, .. } => new_market(definition),
-        Request::CreateMarketWith { definition, options, .. } => {
-            new_market(definition).and(time("market_time", options.catalogue.market_time))
-        }
-        Request::PutEvent { event, .. } => time("open_date", event.open_date),
-        Request::UpdateMarket { update, .. } => market_update(update),
-        Request::Match(call) | Request::ConfirmedMatch(call) => match &call.action {
+        Bounds::Event(event) => time("open_date", event.open_date),
+        Bounds::Update(update) => market_update(update),
+        Bounds::Match(call) => match &call.action {
             MatchAction::Create(fixture) => time("start", fixture.event.open_date),
             MatchAction::Schedule { start, .. } => time("start", *start),
             _ => Ok(()),
         },
-        Request::GetAccount { .. }
-        | Request::ListAccounts { .. }
-        | Request::Deposit { .. }
-        | Request::Withdraw { .. }
-        | Request::Payment(_)
-        | Request::SetAccountCap { .. }
-        | Request::SetAccountDiscount { .. }
-        | Request::Statement { .. }
-        | Request::ListMarkets
-        | Request::GetMarket { .. }
-        | Request::Book { .. }
-        | Request::OpenMarket { .. }
-        | Request::SuspendMarket { .. }
-        | Request::TurnInPlay { .. }
-        | Request::Settle { .. }
-        | Request::Resettle { .. }
-        | Request::RemoveRunner { .. }
-        | Request::Finalise { .. }
-        | Request::Replace { .. }
-        | Request::CancelAll { .. }
-        | Request::SetPersistence { .. }
-        | Request::ListOrders { .. }
-        | Request::PageOrders { .. }
-        | Request::GetEvent { .. }
-        | Request::ListEvents { .. }
-        | Request::GetMarketState { .. }
-        | Request::FindMarkets { .. }
-        | Request::Browse(_)
-        | Request::ReplaceWith { .. }
-        | Request::GetOrder { .. }
-        | Request::MarketOrders { .. }
-        | Request::ClearedMarkets { .. }
-        | Request::GetCleared { .. }
-        | Request::Position { .. }
-        | Request::Depth { .. }
-        | Request::PriceHistory { .. }
-        | Request::Trades { .. }
-        | Request::PlaceBatch(_)
-        | Request::CashOut(_)
-        | Request::QuoteCashOut { .. }
-        | Request::ReplaceAll { .. }
-        | Request::Amend(_)
-        | Request::GetFunds { .. }
-        | Request::AwaitCredits { .. }
-        | Request::Reconcile { .. }
-        | Request::StartingPrices { .. }
-        | Request::GetDelayRules { .. }
-        | Request::GetMatch { .. }
-        | Request::SetDelayRules { .. }
-        | Request::GetProtection { .. }
-        | Request::Protect { .. }
-        | Request::Sportsbook(_)
-        | Request::Status
-        | Request::Audit => Ok(()),
+        Bounds::Unbounded
+        | Bounds::Protection(_)
+        | Bounds::Result(_)
+        | Bounds::Batch(_)
+        | Bounds::Changes(_)
+        | Bounds::Share(_)
+        | Bounds::Ticket(_)
+        | Bounds::Odds(_)
+        | Bounds::MatchOdds(_)
+        | Bounds::Offer(_)
+        | Bounds::Terms(_)
+        | Bounds::Rows(_)
+        | Bounds::Page(_)
+        | Bounds::EventSearch(..)
+        | Bounds::MarketSearch(..)
+        | Bounds::Browse(_)
+        | Bounds::Depth(_)
+        | Bounds::History(_) => Ok(()),
     }
+}
+
+fn page(limit: u32, max: u32) -> Result<(), String> {
+    if (1..=max).contains(&limit) { Ok(()) } else { Err(format!("`limit` is between 1 and {max}, not {limit}.")) }
 }
 
 fn count(orders: usize) -> Result<(), String> {

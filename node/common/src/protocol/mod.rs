@@ -1,5 +1,6 @@
 //! What clients and servers agree on.
 //!
+//! - [`endpoints`]: the paths, types and errors of the HTTP API.
 //! - [`json`]: request and response bodies of the HTTP API.
 //! - [`problem`]: errors as HTTP status, code and message.
 //! - [`frames`]: messages and framing of the native QUIC protocol.
@@ -20,6 +21,7 @@ pub mod cell_name;
 pub mod cursor;
 pub mod decimal;
 pub mod diagnosis;
+pub mod endpoints;
 pub mod events;
 pub mod feed;
 pub mod frames;

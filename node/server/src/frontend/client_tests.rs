@@ -5,13 +5,15 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use stakehold_actors::{
     api::{
-        ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder,
+        ApiError, CancelOrder, CancelReport, MarketDelta, MarketSummary, NewOrder, OrdersPage, PlaceReport, Principal,
+        Request, Response, WalletReceipt, WhichOrder,
         payments::PaymentRequest,
         sportsbook::{BookRequest, BookResponse},
     },
     domain::{
         customers::protection::{LimitKey, LimitKind, Period, ProtectionChange},
         listing::{
+            browse::Browse,
             catalogue::MarketUpdate,
             filters::{EventFilter, MarketFilter},
             options::MarketOptions,
@@ -24,10 +26,10 @@ use stakehold_actors::{
         },
         payments::{PaymentNumber, PaymentQuery, PaymentStatus},
         reads::market_data::{HistoryQuery, TimeRange, TradesQuery},
-        sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketRequest},
+        sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketRequest, Withheld},
         types::{
-            AccountId, EventId, Flow, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId,
-            Persistence, Reference, Refusal, RunnerId, Side, TicketId, WinFraction,
+            AccountId, EventId, Flow, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Persistence,
+            Reference, Refusal, RunnerId, Side, TicketId, WinFraction,
         },
     },
 };
@@ -35,12 +37,12 @@ use stakehold_actors::{
 use crate::{
     client::*,
     frontend::{
-        fake::{
-            ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, market_view,
-            samples::{self, AT},
-        },
         quic::tests::{Bridged, bridged},
         service::limits::Limits,
+        testing::{
+            ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, ORDER,
+            samples::{self, AT, market_view},
+        },
     },
 };
 
@@ -65,7 +67,7 @@ fn reference(text: &str) -> Reference {
 
 /// Sample requests that cover every optional field.
 fn requests() -> Vec<Request> {
-    let (account, market, order) = (ADA, MARKET, OrderId::new(0, 9));
+    let (account, market, order) = (ADA, MARKET, ORDER);
     let r = || reference("r-1");
     let new = |price, fill_or_kill| NewOrder {
         runner: RunnerId(1),
@@ -138,7 +140,7 @@ fn requests() -> Vec<Request> {
 }
 
 fn catalogue_requests() -> Vec<Request> {
-    let (account, market, order, r) = (ADA, MARKET, OrderId::new(0, 9), || reference("r-1"));
+    let (account, market, order, r) = (ADA, MARKET, ORDER, || reference("r-1"));
     let (range, text) = (TimeRange { from: Some(AT), to: Some(AT + 1) }, || Some("a&b=c, 5% + é?#".into()));
     let events = EventFilter {
         sports: vec![1, 2],
@@ -199,7 +201,7 @@ fn catalogue_requests() -> Vec<Request> {
 }
 
 fn batch_requests() -> Vec<Request> {
-    let (account, market, order, r) = (ADA, MARKET, OrderId::new(0, 9), || reference("r-1"));
+    let (account, market, order, r) = (ADA, MARKET, ORDER, || reference("r-1"));
     let (nonce, market_version, refs) = (3, Some(4), || samples::order().facts.refs);
     let sp = |side, limit| {
         BatchOrder::at_starting_price(RunnerId(1), side, SpTerms { limit, liability: Minor(1000) }, refs())
@@ -221,18 +223,7 @@ fn batch_requests() -> Vec<Request> {
         Request::StartingPrices { market },
         Request::GetDelayRules { market },
         Request::GetMatch { event: EventId(1) },
-        Request::Browse(Box::new(stakehold_actors::domain::listing::browse::Browse {
-            sport: Some(1),
-            competition: Some(2),
-            event: Some(EventId(3)),
-            statuses: vec![stakehold_actors::domain::types::MarketStatus::Open],
-            in_play: Some(false),
-            offered: true,
-            text: "é & b".into(),
-            per_event: true,
-            after: super::fake::samples::browsed().page.next,
-            limit: 5,
-        })),
+        Request::Browse(Box::new(browse())),
         on_event(MatchAction::Open),
         on_event(MatchAction::Suspend),
         on_event(MatchAction::TurnInPlay { bet_delay_s: Some(3) }),
@@ -272,6 +263,21 @@ fn batch_requests() -> Vec<Request> {
     ]
 }
 
+fn browse() -> Browse {
+    Browse {
+        sport: Some(1),
+        competition: Some(2),
+        event: Some(EventId(3)),
+        statuses: vec![MarketStatus::Open],
+        in_play: Some(false),
+        offered: true,
+        text: "é & b".into(),
+        per_event: true,
+        after: samples::browsed().page.next,
+        limit: 5,
+    }
+}
+
 fn sportsbook_requests() -> Vec<Request> {
     let (account, market, runner) = (ADA, MARKET, RunnerId(1));
     let ticket = TicketRequest {
@@ -293,7 +299,7 @@ fn sportsbook_requests() -> Vec<Request> {
         BookRequest::SetOdds { market, odds },
         BookRequest::Offer { market },
         BookRequest::Withheld { market },
-        BookRequest::SetOffer { market, offer: Some(crate::frontend::fake::sportsbook::offer()) },
+        BookRequest::SetOffer { market, offer: Some(crate::frontend::testing::samples::sportsbook::offer()) },
         BookRequest::SetOffer { market, offer: None },
         BookRequest::House,
         BookRequest::SetTerms(HouseTerms::default()),
@@ -308,7 +314,7 @@ async fn a_refused_ticket_names_its_leg_through_either_client() {
     let refused = BookResponse::Refused(BatchRefusal { refusal: Refusal::PriceChanged, index: Some(2) });
     for client in both(&bridged, ADA_TOKEN) {
         for answer in [Ok(refused.clone().into()), Err(ApiError::Refused(Refusal::ReferenceReused))] {
-            bridged.fake().answer_next(answer.clone());
+            bridged.tap().answer_next(answer.clone());
             assert_eq!(client.call(sportsbook_requests().remove(0)).await, answer.map_err(ClientError::Api));
         }
     }
@@ -320,31 +326,122 @@ async fn a_refused_batch_names_its_order_through_either_client() {
     let refused = Response::Batch(Err(BatchRefusal { refusal: Refusal::StartingPriceNotAvailable, index: Some(1) }));
     for client in both(&bridged, ADA_TOKEN) {
         for answer in [Ok(refused.clone()), Err(ApiError::Refused(Refusal::ReferenceReused))] {
-            bridged.fake().answer_next(answer.clone());
+            bridged.tap().answer_next(answer.clone());
             assert_eq!(client.call(batch_requests().remove(0)).await, answer.map_err(ClientError::Api));
         }
     }
 }
 
 #[tokio::test]
-async fn every_request_arrives_and_every_answer_comes_back() {
+async fn every_request_arrives() {
     let bridged = bridged(Limits::default()).await;
-    let [http, quic] = both(&bridged, OPERATOR_TOKEN);
-    for request in
-        requests().into_iter().chain(catalogue_requests()).chain(batch_requests()).chain(sportsbook_requests())
-    {
-        let over_quic = quic.call_detailed(request.clone()).await;
-        assert_eq!(bridged.fake().last().request, request);
-        let before = bridged.fake().asked();
-        let over_http = http.call_detailed(request.clone()).await;
-        assert_eq!(bridged.fake().calls.lock().unwrap()[before].request, request);
-        assert_eq!(over_http, over_quic, "{request:?}");
+    for client in both(&bridged, OPERATOR_TOKEN) {
+        for request in [requests(), catalogue_requests(), batch_requests(), sportsbook_requests()].concat() {
+            bridged.tap().answer_next(Err(ApiError::Unavailable));
+            assert_eq!(client.call(request.clone()).await, Err(ApiError::Unavailable.into()), "{request:?}");
+            assert_eq!(bridged.tap().last().request, request);
+        }
     }
+}
+
+/// A response of each form, after a request that can get it.
+pub(super) fn answers() -> Vec<(Request, Response)> {
+    use {Request as R, samples::*};
+    let (account, market, event_id, r) = (ADA, MARKET, EventId(1), || reference("r-1"));
+    let (limit, wallet) = (5, || account_view(ADA, "Ada".into()));
+    let bet = || NewOrder::plain(RunnerId(1), Side::Back, 350, Minor(100));
+    let reports = vec![
+        PlaceReport { index: 0, outcome: Ok(order_view()) },
+        PlaceReport { index: 1, outcome: Err(Refusal::InvalidOdds) },
+    ];
+    let cancels = vec![
+        CancelReport { order: Some(ORDER), outcome: Ok(Minor(100)) },
+        CancelReport { order: None, outcome: Err(Refusal::OrderDone) },
+    ];
+    let orders_page = OrdersPage { limit, ..OrdersPage::ALL };
+    let history_query = HistoryQuery { runner: None, range: TimeRange::default(), bucket_ms: 5_000 };
+    let trades_query = TradesQuery { after: 0, through: 20, resume: None, limit };
+    let payments = PaymentQuery { account: None, status: None, before: None, limit };
+    let receipt = WalletReceipt { account, reference: r(), amount: Minor(5), available: Minor(6) };
+    let cash_out = CashOut { account, market, reference: r(), share_bp: 5_000, min_value: None, market_version: None };
+    let exchange = [
+        (R::GetAccount { account }, Response::Account(wallet())),
+        (R::GetFunds { account }, Response::Funds { account: wallet(), complete: true }),
+        (R::ListAccounts { after: None, limit }, Response::Accounts(vec![account_summary(ADA, "Ada".into())])),
+        (R::Deposit { account, amount: Minor(5), reference: r() }, Response::Wallet(receipt)),
+        (R::Statement { account, before: None, limit }, Response::Statement { lines: vec![statement_line()] }),
+        (R::Heartbeat { account, timeout_ms: 0 }, Response::Done),
+        (R::RenewHeartbeat { account, timeout_ms: 0, nonce: 1 }, Response::Heartbeat { expired_at: Some(AT) }),
+        (R::GetProtection { account }, Response::Protection(protection(account))),
+        (R::Payment(PaymentRequest::Get { account, payment: payment().number }), Response::Payment(payment().into())),
+        (R::Payment(PaymentRequest::List(payments)), Response::Payments(page(payment(), payment().key()))),
+        // HTTP would complete a market that exists from the catalogue.
+        (R::ListMarkets, Response::Markets(vec![MarketSummary { market: MarketId(5), ..market_view().summary }])),
+        (R::GetMarket { market }, Response::Market(market_view().into())),
+        (R::Book { market }, Response::Book(book())),
+        (R::Depth { market, depth: Some(3), traded: true }, Response::Depth(depth(true).into())),
+        (R::Depth { market, depth: None, traded: false }, Response::Depth(depth(false).into())),
+        (R::GetDelayRules { market }, Response::DelayRules(Default::default())),
+        (R::StartingPrices { market }, Response::StartingPrices(starting_prices())),
+        (R::PriceHistory { market, query: history_query }, Response::PriceHistory(vec![history()])),
+        (R::Trades { market, query: trades_query }, Response::Trades(trades())),
+        (R::GetEvent { event: event_id }, Response::Event(event().into())),
+        (R::ListEvents { filter: Box::default(), after: None, limit }, Response::Events(page(event(), event_id))),
+        (R::FindMarkets { filter: Box::default(), after: None, limit }, Response::MarketRows(page(row(), market))),
+        (R::Browse(Box::new(browse())), Response::Browsed(browsed().into())),
+        (R::GetMatch { event: event_id }, Response::Match(match_view().into())),
+        (
+            R::Place { account, market, reference: r(), orders: vec![bet(), bet()] },
+            Response::Placed { market, reference: r(), reports },
+        ),
+        (batch_requests().remove(0), Response::Batch(Ok(vec![order_view()]))),
+        (R::CancelAll { account, market: Some(market) }, Response::Cancelled { reports: cancels, funds_pending: true }),
+        (R::Replace { account, market, order: ORDER, price: 360, reference: r() }, Response::Order(order_view())),
+        (R::PageOrders { account, market: None, page: orders_page }, Response::Orders(vec![order_view()])),
+        (R::GetOrder { account: None, order: ORDER }, Response::OrderDetail(order().into())),
+        (R::MarketOrders { account: None, market, page: orders_page }, Response::OrderDetails(page(order(), ORDER))),
+        (R::ClearedMarkets { account, before: None, limit }, Response::ClearedMarkets(page(cleared(), cleared().key))),
+        (R::GetCleared { account, market, first: false }, Response::Cleared(Some(cleared().into()))),
+        (R::Position { account, market }, Response::Position(position())),
+        (R::CashOut(cash_out.into()), Response::CashedOut(cashed_out())),
+        (R::QuoteCashOut { account, market, share_bp: 5_000 }, Response::CashOutQuote(cash_out_quote())),
+        (R::Status, Response::Status(status().into())),
+        (R::Audit, Response::Audit(audit().into())),
+    ];
+    let ticket = || sportsbook::ticket(ADA);
+    let book = [
+        (BookRequest::Ticket { account, ticket: ticket().ticket }, BookResponse::Ticket(ticket())),
+        (
+            BookRequest::Tickets { account, finalised: false, before: None, limit },
+            BookResponse::Tickets(page(ticket(), 3)),
+        ),
+        (BookRequest::Odds { market }, BookResponse::Odds(sportsbook::odds())),
+        (BookRequest::AllOdds { after: None, limit }, BookResponse::AllOdds(page(sportsbook::odds(), market))),
+        (BookRequest::Offer { market }, BookResponse::Offer(sportsbook::offer_view())),
+        (BookRequest::Withheld { market }, BookResponse::Withheld(Some(Withheld::SureProfit))),
+        (BookRequest::House, BookResponse::House(HouseTerms::default(), sportsbook::TOTALS)),
+    ];
+    exchange.into_iter().chain(book.map(|(request, response)| (request.into(), response.into()))).collect()
+}
+
+#[tokio::test]
+async fn every_answer_comes_back() {
+    let bridged = bridged(Limits::default()).await;
+    let clients @ [http, quic] = &both(&bridged, OPERATOR_TOKEN);
+    for (request, response) in answers() {
+        for client in clients {
+            bridged.tap().answer_next(Ok(response.clone()));
+            let expected = (response.clone(), samples::details(&response));
+            assert_eq!(client.call_detailed(request.clone()).await, Ok(expected), "{client:?} {request:?}");
+        }
+    }
+    bridged.tap().answer_next(Ok(Response::Market(market_view().into())));
     let state = http.call(Request::GetMarketState { market: MARKET }).await;
     assert_eq!(state, Ok(Response::MarketState(Box::new(samples::state()))));
     let open = Request::OpenMarket { market: MARKET };
-    let shown = Ok(Response::Market(Box::new(market_view())));
-    assert_eq!(http.call(open.clone()).await, shown, "over HTTP the new state is shown");
+    bridged.tap().answer_next(Ok(Response::Done));
+    assert!(matches!(http.call(open.clone()).await, Ok(Response::Market(_))), "over HTTP the new state is shown");
+    bridged.tap().answer_next(Ok(Response::Done));
     assert_eq!(quic.call(open).await, Ok(Response::Done));
 }
 
@@ -363,7 +460,7 @@ async fn every_error_round_trips() {
             ApiError::Unavailable,
             ApiError::Unknown,
         ] {
-            bridged.fake().answer_next(Err(error.clone()));
+            bridged.tap().answer_next(Err(error.clone()));
             let got = client.call(Request::ListMarkets).await;
             let got = match got {
                 // `Refusal::Busy` and `ApiError::Busy` share a code on the wire.
@@ -384,13 +481,13 @@ async fn an_account_sees_only_its_own_through_either_client() {
     let bridged = bridged(Limits::default()).await;
     for client in both(&bridged, ADA_TOKEN) {
         client.call(Request::GetAccount { account: ADA }).await.unwrap();
-        assert_eq!(bridged.fake().last().principal, Principal::Account(ADA));
-        let before = bridged.fake().asked();
+        assert_eq!(bridged.tap().last().principal, Principal::Account(ADA));
+        let before = bridged.tap().asked();
         for request in [Request::GetAccount { account: AccountId(8) }, Request::Status] {
             assert_eq!(client.call(request).await, Err(ClientError::Api(ApiError::Forbidden)));
         }
         assert_eq!(client.issue_token(ADA).await, Err(ClientError::Api(ApiError::Forbidden)));
-        assert_eq!(bridged.fake().asked(), before);
+        assert_eq!(bridged.tap().asked(), before);
     }
 }
 
@@ -411,15 +508,14 @@ async fn accounts_are_created_with_tokens_that_work() {
 async fn many_calls_share_a_connection() {
     let bridged = bridged(Limits::default()).await;
     for client in both(&bridged, OPERATOR_TOKEN) {
-        let calls = (0..300).map(|n| {
+        let calls = (1..=300).map(|n| {
             let client = client.clone();
-            let request =
-                Request::Deposit { account: AccountId(n), amount: Minor(1), reference: reference(&format!("d-{n}")) };
+            let request = Request::Deposit { account: ADA, amount: Minor(n), reference: reference(&format!("d-{n}")) };
             async move { (n, client.call(request).await) }
         });
         for (n, answer) in futures::future::join_all(calls).await {
             let Ok(Response::Wallet(receipt)) = answer else { panic!("{answer:?}") };
-            assert_eq!(receipt.account, AccountId(n));
+            assert_eq!(receipt.amount, Minor(n));
         }
     }
 }
@@ -479,7 +575,7 @@ fn delta(sequence: u64) -> MarketDelta {
 #[tokio::test]
 async fn both_clients_follow_a_market() {
     let bridged = bridged(Limits::default()).await;
-    let mut sequence = 10;
+    let (script, mut sequence) = (bridged.tap().scripted_feed(), 10);
     for client in both(&bridged, ADA_TOKEN) {
         let unknown = client.feed(MarketId(5)).await.err();
         assert_eq!(unknown, Some(ClientError::Api(ApiError::Refused(Refusal::UnknownMarket))));
@@ -488,7 +584,7 @@ async fn both_clients_follow_a_market() {
         assert_eq!(image.sequence, sequence);
         for _ in 0..50 {
             sequence += 1;
-            bridged.fake().push(delta(sequence));
+            script.push(delta(sequence));
             assert_eq!(feed.next().await, Some(Ok(FeedEvent::Delta(delta(sequence)))));
         }
     }
@@ -500,12 +596,12 @@ async fn a_lost_connection_fails_in_flight_requests_and_feeds() {
     let [_, quic] = both(&bridged, ADA_TOKEN);
     let mut feed = quic.feed(MARKET).await.unwrap();
     feed.next().await.unwrap().unwrap();
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     let call = tokio::spawn({
         let quic = quic.clone();
         async move { quic.call(Request::ListMarkets).await }
     });
-    while bridged.fake().asked() == 0 {
+    while bridged.tap().asked() == 0 {
         tokio::task::yield_now().await;
     }
     bridged.cut();

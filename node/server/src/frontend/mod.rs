@@ -15,6 +15,6 @@ mod wiring;
 #[cfg(test)]
 mod client_tests;
 #[cfg(any(test, feature = "test-util"))]
-pub mod fake;
+pub mod testing;
 #[cfg(test)]
 mod tests;

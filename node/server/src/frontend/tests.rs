@@ -6,14 +6,13 @@ use stakehold_actors::{
 };
 
 use super::{
-    fake::served::served_with,
-    fake::{ADA, ADA_TOKEN, Lease, MARKET, OPERATOR_TOKEN, market_view},
     http::tests::raw::ask,
     quic::{
         self,
         tests::{Bridged, Raw, bridged},
     },
     service::{CallError, RequestContext, backend::Backend as _, limits::Limits},
+    testing::{ADA, ADA_TOKEN, Lease, MARKET, OPERATOR_TOKEN, samples::market_view, served::served_with},
 };
 use crate::{
     client::rest,
@@ -53,32 +52,32 @@ fn limits() -> Limits {
 }
 
 fn withdraw(account: AccountId) -> Request {
-    Request::Withdraw { account, amount: Minor(1), reference: Reference::new("w").unwrap() }
+    Request::Withdraw { account, amount: Minor(20_000), reference: Reference::new("w").unwrap() }
 }
 
 /// Runs `attempt` under the conditions. Returns its result and the number of backend calls that it made.
 async fn under<T>(node: &Bridged, conditions: &[Condition], attempt: impl Future<Output = T>) -> (T, usize) {
-    let (api, fake) = (&node.served.api, node.fake());
+    let (api, tap) = (&node.served.api, node.tap());
     let (mut call_slots, mut feed_slots) = (None, None);
     for condition in conditions {
         match condition {
-            Condition::Revoked => fake.revoke_tokens(ACCOUNT, None).await.unwrap(),
+            Condition::Revoked => tap.revoke_tokens(ACCOUNT, None).await.unwrap(),
             Condition::Allowance(left) => api.pay(ACCOUNT, BURST - left).unwrap(),
             Condition::InDebt => {
-                fake.answer_next(Ok(Response::Markets(vec![market_view().summary; 100 * (BURST as usize + 5)])));
+                tap.answer_next(Ok(Response::Markets(vec![market_view().summary; 100 * (BURST as usize + 5)])));
                 api.call(ACCOUNT, 0, Request::ListMarkets).await.unwrap();
             }
             Condition::NodeFull => call_slots = api.in_flight.enter(api.limits.in_flight_max),
             Condition::FeedsFull => feed_slots = api.enter_feed(ACCOUNT).unwrap(),
-            Condition::LeaseLost => *fake.lease.lock().unwrap() = Lease::Lost,
-            Condition::RevokedDuringLeaseWait => *fake.lease.lock().unwrap() = Lease::BackWithout(ACCOUNT),
+            Condition::LeaseLost => *tap.lease.lock().unwrap() = Lease::Lost,
+            Condition::RevokedDuringLeaseWait => *tap.lease.lock().unwrap() = Lease::BackWithout(ACCOUNT),
         }
     }
-    let before = fake.asked();
+    let before = tap.asked();
     let result = attempt.await;
     drop((call_slots, feed_slots));
     assert_eq!(api.in_flight.now(), 0, "a rejection releases its slot");
-    (result, fake.asked() - before)
+    (result, tap.asked() - before)
 }
 
 /// The status and error code, and the retry delay.

@@ -1,4 +1,4 @@
-//! Constructors that give the service the HTTP route names for its metrics. It cannot import them itself.
+//! Constructors that give the service the front ends' route names for its metrics. It cannot import them itself.
 
 use std::sync::Arc;
 
@@ -7,9 +7,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     exchange_api,
-    http::{console, routes::ROUTES},
+    http::console,
     service::{Api, backend::Backend, limits::Limits, metrics::Metrics},
 };
+use crate::protocol::endpoints::ROUTES;
 
 impl Api {
     /// Creates the service. Cancelling `stop` ends feeds and drains connections. Tokens are drawn from `entropy`, so

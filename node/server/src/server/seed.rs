@@ -20,7 +20,7 @@ use crate::{
     sys::world::{NodeFate, SystemClock, SystemEntropy},
 };
 
-struct NoPeers;
+pub(crate) struct NoPeers;
 
 impl Transport for NoPeers {
     fn send(&self, _: NodeId, _: Class, _: Bytes) -> bool {

@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use clap::Args;
 use futures::future::try_join_all;
-use hyper::Method;
+use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::ctl::parse;
 use crate::{
     cli::print,
-    client::{ClientError, HttpClient, Target, cluster::is_transient, rest, target::Sources},
-    protocol::json::founding::FoundingState,
+    client::{ClientError, HttpClient, Target, cluster::is_transient, target::Sources},
+    protocol::endpoints::{self, Endpoint, NoBody},
 };
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,7 +43,7 @@ pub(crate) async fn run(args: FoundArgs) -> Result<(), String> {
         targets.iter().map(HttpClient::new).collect::<Result<_, _>>().map_err(|e| e.to_string())?;
     let deadline = Instant::now() + args.timeout;
     let states = loop {
-        let prepare = |node| async move { rest::read::<FoundingState>(&call(node, "prepare").await?) };
+        let prepare = |node| call(node, endpoints::founding::PREPARE);
         let cause = match try_join_all(nodes.iter().map(prepare)).await {
             Ok(states) => {
                 if let Some(node) = states.iter().find_map(|state| state.with_data.first()) {
@@ -70,7 +69,7 @@ pub(crate) async fn run(args: FoundArgs) -> Result<(), String> {
     if let Some(missing) = first.founders.iter().find(|id| states.iter().all(|state| state.node != **id)) {
         return Err(format!("--seeds lacks the founder n{missing}; name all {}.", first.founders.len()));
     }
-    let committed = futures::future::join_all(nodes.iter().map(|node| call(node, "commit"))).await;
+    let committed = futures::future::join_all(nodes.iter().map(|node| call(node, endpoints::founding::COMMIT))).await;
     if let Some(error) = committed.into_iter().find_map(Result::err) {
         return Err(format!(
             "{error} Run this again. If the cluster then does not become ready, empty all its volumes."
@@ -79,8 +78,7 @@ pub(crate) async fn run(args: FoundArgs) -> Result<(), String> {
     print(format_args!("Cluster {} is founded on {} nodes.", first.cluster, first.founders.len()))
 }
 
-async fn call(node: &HttpClient, step: &str) -> Result<Bytes, ClientError> {
-    let path = format!("/v1/founding/{step}");
+async fn call<A: DeserializeOwned>(node: &HttpClient, step: Endpoint<(), NoBody, A>) -> Result<A, ClientError> {
     let late = Err(ClientError::TimedOut { seconds: CALL_TIMEOUT.as_secs() });
-    timeout(CALL_TIMEOUT, node.exchange(Method::POST, &path, Bytes::new())).await.unwrap_or(late)
+    timeout(CALL_TIMEOUT, node.send(step)).await.unwrap_or(late)
 }

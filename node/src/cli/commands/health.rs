@@ -7,9 +7,12 @@ use http_body_util::BodyExt as _;
 use hyper::{StatusCode, body::Incoming};
 use tokio::time::timeout;
 
-use crate::client::{
-    ClientError, HttpClient, Target,
-    target::{CA_VARIABLE, URL_VARIABLE, pem, split_urls},
+use crate::{
+    client::{
+        ClientError, HttpClient, Target,
+        target::{CA_VARIABLE, URL_VARIABLE, pem, split_urls},
+    },
+    protocol::endpoints,
 };
 
 /// The default address of `serve`, and of the first node of `dev` and `init`.
@@ -53,12 +56,11 @@ pub async fn run(args: &HealthArgs) -> Result<(), String> {
     };
     let target = Target { http: url.into(), ca_pem, ..Target::default() };
     let client = HttpClient::new(&target).map_err(|error| error.to_string())?;
-    let path = match (args.live, args.caught_up) {
-        (true, _) => "/livez",
-        (false, true) => "/readyz?caught_up=1",
-        (false, false) => "/readyz",
+    let request = match args.live {
+        true => endpoints::node::LIVEZ.into(),
+        false => endpoints::node::READYZ.each("caught_up", args.caught_up.then_some(1)),
     };
-    timeout(TIMEOUT, probe(&client, url, path))
+    timeout(TIMEOUT, probe(&client, url, &request.path))
         .await
         .map_err(|_| format!("{url} did not answer within {} seconds.", TIMEOUT.as_secs()))?
 }

@@ -31,11 +31,11 @@ impl Rig {
     fn ask(&mut self, amount: i64, handling: Handling) -> PaymentView {
         let call = self.call(Flow::Withdrawal, amount);
         self.pay(PaymentCommand::BeginWith(call.clone(), handling)).unwrap();
-        self.cell.payment_by_id(call.id).unwrap()
+        self.cell.payments().payment_by_id(call.id).unwrap()
     }
 
     fn step(&mut self, payment: &PaymentView, actor: Actor, step: StaffStep) -> Result<(), Refusal> {
-        let payment = self.cell.payment_by_id(payment.id).unwrap().number;
+        let payment = self.cell.payments().payment_by_id(payment.id).unwrap().number;
         self.pay(PaymentCommand::ByStaff { account: ADA, payment, actor, step })
     }
 

@@ -31,7 +31,7 @@ fn a_restored_cell_takes_over_what_the_provider_may_know_and_sends_nothing_twice
         [&rejected_later, &waiting].map(|own| rig.status(own)),
         [PaymentStatus::Failed, PaymentStatus::AwaitingApproval]
     );
-    assert_eq!(rig.cell.payment_by_id(unsent.id), None);
+    assert_eq!(rig.cell.payments().payment_by_id(unsent.id), None);
     assert_eq!(rig.money(), [1_800, 0, 3_200, 5_000]);
     for payment in [&sent_later, &deposit, &payout] {
         rig.observe(payment, captured());
@@ -54,7 +54,7 @@ fn a_withdrawal_that_staff_paid_to_a_lost_account_stays_as_its_debt() {
     let (mut old, _) = Rig::funded(5_000);
     let call = old.call(Flow::Withdrawal, 1_000);
     old.pay(PaymentCommand::BeginWith(call.clone(), Handling { by_staff: true, ..Handling::default() })).unwrap();
-    let payment = old.cell.payment_by_id(call.id).unwrap().number;
+    let payment = old.cell.payments().payment_by_id(call.id).unwrap().number;
     for step in [StaffStep::Claim(old.reference()), StaffStep::MarkPaid] {
         old.pay(PaymentCommand::ByStaff { account: ADA, payment, actor: Actor::Operator, step }).unwrap();
     }
@@ -62,5 +62,5 @@ fn a_withdrawal_that_staff_paid_to_a_lost_account_stays_as_its_debt() {
     rig.cell = Cell::new(CellId(0), Cells::new(1).unwrap());
     rig.cell.recover(rig.now, Some(&old.cell), &mut Out::new([].into()));
     assert_eq!((rig.money(), rig.cases()), ([0, 1_000, 0, 0], vec![Rule::Payment]));
-    assert_eq!(rig.cell.payment_by_id(call.id).unwrap().status, PaymentStatus::Paid);
+    assert_eq!(rig.cell.payments().payment_by_id(call.id).unwrap().status, PaymentStatus::Paid);
 }

@@ -104,7 +104,7 @@ impl Rig {
     pub fn begin(&mut self, flow: Flow, amount: i64) -> Result<PaymentView, Refusal> {
         let call = self.call(flow, amount);
         self.pay(PaymentCommand::Begin(call.clone()))?;
-        Ok(self.cell.payment_by_id(call.id).unwrap())
+        Ok(self.cell.payments().payment_by_id(call.id).unwrap())
     }
 
     /// A withdrawal that is being sent.
@@ -123,7 +123,7 @@ impl Rig {
     }
 
     pub fn status(&self, payment: &PaymentView) -> PaymentStatus {
-        self.cell.payment_by_id(payment.id).unwrap().status
+        self.cell.payments().payment_by_id(payment.id).unwrap().status
     }
 
     pub fn steps(&self) -> Vec<Step> {

@@ -53,7 +53,7 @@ fn the_order_and_repeats_of_observations_do_not_matter() {
 fn only_a_revision_of_the_present_state_takes_back_a_refund() {
     let (mut rig, deposit) = Rig::funded(8_000);
     let refunded = |amount| Facts { refunded: Minor(amount), ..captured() };
-    let read = |rig: &Rig| rig.cell.payment_by_id(deposit.id).unwrap().updated;
+    let read = |rig: &Rig| rig.cell.payments().payment_by_id(deposit.id).unwrap().updated;
     let revise = |rig: &mut Rig, facts, read| {
         rig.pay(PaymentCommand::Revise { id: deposit.id, seen: seen(&deposit, facts), read }).unwrap();
         rig.money()[0]
@@ -131,7 +131,7 @@ fn a_retry_under_another_id_is_the_same_payment() {
     for call in [first.clone(), retry.clone()] {
         rig.pay(PaymentCommand::Begin(call)).unwrap();
     }
-    assert_eq!(rig.cell.payment_by_reference(ADA, &first.reference).unwrap().id, first.id);
+    assert_eq!(rig.cell.payments().payment_by_reference(ADA, &first.reference).unwrap().id, first.id);
     assert_eq!(
         rig.pay(PaymentCommand::Begin(NewPayment { flow: Flow::Deposit, ..retry })),
         Err(Refusal::ReferenceReused)
@@ -291,7 +291,7 @@ fn a_payout_that_succeeds_after_its_return_is_taken_again_into_debt() {
     rig.observe(&payout, Facts { returned: true, ..captured() });
     let reference = rig.reference();
     rig.run(Command::Withdraw { account: ADA, amount: Minor(3_000), reference }).unwrap();
-    let read = rig.cell.payment_by_id(payout.id).unwrap().updated;
+    let read = rig.cell.payments().payment_by_id(payout.id).unwrap().updated;
     rig.pay(PaymentCommand::Revise { id: payout.id, seen: seen(&payout, captured()), read }).unwrap();
     assert_eq!((rig.status(&payout), &rig.money()[..2]), (PaymentStatus::Paid, &[0, 3_000][..]));
     assert_eq!(rig.cases(), [Rule::Chargeback]);

@@ -2,12 +2,11 @@
 //! one fails here until [`ALLOWED`] says who may use it.
 
 use serde_json::{Value, json};
-use stakehold::client::ClientError;
-use stakehold_actors::api::{ApiError, Principal, Request};
-use stakehold_server::frontend::http::{
-    input::{Input, Query},
-    routes::{Access, Act, ROUTES, Route},
+use stakehold::{
+    client::ClientError,
+    protocol::endpoints::{Access, Act, Input, Query, ROUTES, Route},
 };
+use stakehold_actors::api::{ApiError, Principal, Request};
 
 use crate::support::{
     client::Caller,

@@ -13,12 +13,14 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
-use hyper::Method;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::{
+    client::{HttpClient, Target, target::NodeAddress},
+    protocol::endpoints,
+};
+
 pub use self::usage::Usage;
-use crate::client::{HttpClient, Target, target::NodeAddress};
 #[doc(inline)]
 pub use crate::sys::ports::Ports;
 
@@ -251,7 +253,7 @@ impl Cluster {
     async fn is_ready(&self, node: &Node) -> bool {
         let target = Target { http: self.url(node), ca_pem: Some(self.ca_pem.clone()), ..Target::default() };
         let Ok(client) = HttpClient::new(&target) else { return false };
-        matches!(timeout(PROBE_TIMEOUT, client.exchange(Method::GET, "/readyz", Bytes::new())).await, Ok(Ok(_)))
+        matches!(timeout(PROBE_TIMEOUT, client.fetch(endpoints::node::READYZ)).await, Ok(Ok(_)))
     }
 
     /// The directory that `init` filled.

@@ -1,15 +1,16 @@
 //! Sets up accounts' logins through the HTTP API.
 
-use hyper::Method;
-use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{api::ApiError, domain::types::AccountId};
 
 use crate::{
     client::{Client, ClientError, http::HttpClient},
     identity::{client_certificate, pki::Issued},
-    protocol::json::{
-        Empty,
-        logins::{AddKey, AddedKey, Login, Profile, SetPassword},
+    protocol::{
+        endpoints::logins,
+        json::{
+            Empty,
+            logins::{AddKey, AddedKey, Login, Profile, SetPassword},
+        },
     },
 };
 
@@ -21,47 +22,40 @@ pub struct LoginClient<'a> {
 
 impl LoginClient<'_> {
     pub async fn show(&self) -> Result<Login, ClientError> {
-        self.send(Method::GET, "login", None::<Empty>).await
+        self.client.send(logins::SHOW.at(self.account)).await
     }
 
     pub async fn set_password(&self, user: &str, password: &str) -> Result<Empty, ClientError> {
-        self.send(Method::PUT, "login", Some(SetPassword { user: user.into(), password: password.into() })).await
+        let body = SetPassword { user: user.into(), password: password.into() };
+        self.client.send(logins::SET_PASSWORD.at(self.account).with(&body)).await
     }
 
     pub async fn disable(&self) -> Result<Empty, ClientError> {
-        self.send(Method::DELETE, "login", None::<Empty>).await
+        self.client.send(logins::DISABLE.at(self.account)).await
     }
 
     pub async fn set_profile(&self, profile: Profile) -> Result<Empty, ClientError> {
-        self.send(Method::PUT, "profile", Some(profile)).await
+        self.client.send(logins::SET_PROFILE.at(self.account).with(&profile)).await
     }
 
     pub async fn add_app_key(&self, name: &str, app_key: Option<String>) -> Result<AddedKey, ClientError> {
-        self.send(Method::POST, "keys", Some(AddKey { name: name.into(), app_key, ..AddKey::default() })).await
+        let body = AddKey { name: name.into(), app_key, ..AddKey::default() };
+        self.client.send(logins::ADD_KEY.at(self.account).with(&body)).await
     }
 
     pub async fn add_certificate(&self, name: &str, pem: &str) -> Result<AddedKey, ClientError> {
         let body = AddKey { name: name.into(), certificate: Some(pem.into()), ..AddKey::default() };
-        self.send(Method::POST, "keys", Some(body)).await
+        self.client.send(logins::ADD_KEY.at(self.account).with(&body)).await
     }
 
     pub async fn revoke_key(&self, key: u32) -> Result<Empty, ClientError> {
-        self.send(Method::DELETE, &format!("keys/{key}"), None::<Empty>).await
+        self.client.send(logins::REVOKE_KEY.at((self.account, key.into()))).await
     }
 
     /// Made here, so that the private key never travels.
     pub fn generate_certificate(&self) -> Result<Issued, ClientError> {
         client_certificate::generate(&format!("account {}", self.account))
             .map_err(|error| ClientError::Setup(format!("A certificate cannot be generated: {error}.")))
-    }
-
-    async fn send<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        route: &str,
-        body: Option<impl Serialize>,
-    ) -> Result<T, ClientError> {
-        self.client.json(method, &format!("/v1/accounts/{}/{route}", self.account), body).await
     }
 }
 

@@ -1,7 +1,7 @@
 //! Decodes the bodies of successful responses.
 
 use stakehold_actors::{
-    api::{ApiError, Details, Response},
+    api::{ApiError, BookView, Details, Response},
     domain::{
         containers::paging::Paged,
         ordering::{
@@ -13,10 +13,10 @@ use stakehold_actors::{
     },
 };
 
-use super::{ClientError, failure, read};
+use super::{ClientError, Decoded, failure, read};
 use crate::protocol::json::{
-    Empty, ErrorBody, accounts, all, cash_out, catalogue, changes, cleared, cluster, market_data, markets, orders,
-    protection::Protection, starting_prices::StartingPrices,
+    ErrorBody, accounts, all, browse, catalogue, changes, cleared, cluster, market_data, markets, orders,
+    protection::Protection,
 };
 
 /// Reads the details from the body that `response` was decoded from.
@@ -67,115 +67,35 @@ fn whole<T>(converted: Option<T>) -> Result<T, ClientError> {
     converted.ok_or_else(|| ClientError::Protocol("The answer lacks a field; a node may need an upgrade.".into()))
 }
 
-pub fn placed(bytes: &[u8]) -> Result<Response, ClientError> {
-    let placed: orders::Placed = read(bytes)?;
-    let (market, reference) = (placed.market, placed.reference);
-    let report = |order: orders::PlacedOrder| order.into_report(market, &reference);
-    let reports = placed.orders.into_iter().map(report).collect::<Option<Vec<_>>>();
+pub fn placed(orders::Placed { market, reference, orders }: orders::Placed) -> Decoded {
+    let reports = orders.into_iter().map(|order| order.into_report(market, &reference)).collect::<Option<Vec<_>>>();
     let reports = reports.ok_or_else(|| ClientError::Protocol("An order in the answer lacks a field.".into()))?;
     Ok(Response::Placed { market, reference, reports })
 }
 
-pub fn cancelled(bytes: &[u8]) -> Result<Response, ClientError> {
-    let answer: changes::Cancelled = read(bytes)?;
-    let reports = answer.orders.into_iter().map(Into::into).collect();
-    Ok(Response::Cancelled { reports, funds_pending: answer.funds_pending })
+pub fn cancelled(answer: changes::Cancelled) -> Decoded {
+    Ok(Response::Cancelled { reports: all(answer.orders), funds_pending: answer.funds_pending })
 }
 
-pub fn order_view(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Order(read::<orders::Order>(bytes)?.into()))
+pub fn order(order: orders::Order) -> Decoded {
+    Ok(Response::Order(order.into()))
 }
 
-pub fn orders_list(bytes: &[u8]) -> Result<Response, ClientError> {
-    let list: orders::Orders = read(bytes)?;
-    Ok(Response::Orders(list.orders.into_iter().map(Into::into).collect()))
+pub fn orders(list: orders::Orders) -> Decoded {
+    Ok(Response::Orders(all(list.orders)))
 }
 
-pub fn account_view(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Account(read::<accounts::Account>(bytes)?.into()))
+pub fn order_detail(order: orders::Order) -> Decoded {
+    Ok(Response::OrderDetail(Box::new(whole(order.into_detail())?)))
 }
 
-pub fn receipt(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Wallet(read::<accounts::Receipt>(bytes)?.into()))
-}
-
-pub fn market(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Market(Box::new(read::<markets::Market>(bytes)?.into())))
-}
-
-pub fn done(bytes: &[u8]) -> Result<Response, ClientError> {
-    read::<Empty>(bytes).map(|_| Response::Done)
-}
-
-pub fn event(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Event(Box::new(read::<catalogue::CatalogueEvent>(bytes)?.into())))
-}
-
-pub fn events(bytes: &[u8]) -> Result<Response, ClientError> {
-    let page: catalogue::CatalogueEvents = read(bytes)?;
-    Ok(Response::Events(Paged { items: all(page.events), next: page.next }))
-}
-
-pub fn market_state(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::MarketState(Box::new(whole(read::<markets::Market>(bytes)?.into_state())?)))
-}
-
-pub fn market_rows(bytes: &[u8]) -> Result<Response, ClientError> {
-    let page: markets::Markets = read(bytes)?;
-    let items = whole(page.markets.into_iter().map(markets::MarketSummary::into_row).collect())?;
-    Ok(Response::MarketRows(Paged { items, next: page.next }))
-}
-
-pub fn browsed(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Browsed(Box::new(whole(read::<crate::protocol::json::browse::FoundMarkets>(bytes)?.into_browsed())?)))
-}
-
-pub fn order_detail(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::OrderDetail(Box::new(whole(read::<orders::Order>(bytes)?.into_detail())?)))
-}
-
-pub fn order_details(bytes: &[u8]) -> Result<Response, ClientError> {
-    let page: orders::Orders = read(bytes)?;
+pub fn order_details(page: orders::Orders) -> Decoded {
     let items = whole(page.orders.into_iter().map(orders::Order::into_detail).collect())?;
     Ok(Response::OrderDetails(Paged { items, next: page.next }))
 }
 
-pub fn cleared_markets(bytes: &[u8]) -> Result<Response, ClientError> {
-    let page: cleared::ClearedMarkets = read(bytes)?;
-    let items = whole(page.markets.into_iter().map(cleared::ClearedMarket::into_result).collect())?;
-    let next = page.next.map(|next| whole(next.parse().ok())).transpose()?;
-    Ok(Response::ClearedMarkets(Paged { items, next }))
-}
-
-pub fn cleared(bytes: &[u8]) -> Result<Response, ClientError> {
-    let result = read::<cleared::Cleared>(bytes)?.cleared.map(|result| whole(result.into_result())).transpose()?;
-    Ok(Response::Cleared(result.map(Box::new)))
-}
-
-pub fn position(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Position(read::<market_data::Position>(bytes)?.into()))
-}
-
-pub fn depth(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Depth(Box::new(whole(read::<market_data::BookDepth>(bytes)?.into_view())?)))
-}
-
-pub fn prices(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::PriceHistory(all(read::<market_data::Prices>(bytes)?.runners)))
-}
-
-pub fn trades(bytes: &[u8]) -> Result<Response, ClientError> {
-    let page: market_data::Trades = read(bytes)?;
-    let next = page.next.map(|next| whole(market_data::trade_key(&next).ok())).transpose()?;
-    Ok(Response::Trades(TradesPage { trades: all(page.trades), next, complete: page.complete }))
-}
-
-pub fn batch(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Batch(Ok(all(read::<orders::Orders>(bytes)?.orders))))
-}
-
 /// A batch's refusal has an error status over HTTP, but is part of [`Response::Batch`].
-pub fn batch_refusal(status: u16, bytes: &[u8]) -> Result<Response, ClientError> {
+pub fn batch_refusal(status: u16, bytes: &[u8]) -> Decoded {
     match failure(status, bytes) {
         ClientError::Api(ApiError::Refused(refusal)) if refusal != Refusal::ReferenceReused => {
             Ok(Response::Batch(Err(BatchRefusal { refusal, index: read::<ErrorBody>(bytes)?.error.index })))
@@ -184,35 +104,76 @@ pub fn batch_refusal(status: u16, bytes: &[u8]) -> Result<Response, ClientError>
     }
 }
 
-pub fn heartbeat(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Heartbeat { expired_at: read::<accounts::HeartbeatReport>(bytes)?.expired_at })
+pub fn account(account: accounts::Account) -> Decoded {
+    Ok(Response::Account(account.into()))
 }
 
-pub fn funds(bytes: &[u8]) -> Result<Response, ClientError> {
-    let accounts::Funds { account, complete } = read(bytes)?;
+pub fn receipt(receipt: accounts::Receipt) -> Decoded {
+    Ok(Response::Wallet(receipt.into()))
+}
+
+pub fn funds(accounts::Funds { account, complete }: accounts::Funds) -> Decoded {
     Ok(Response::Funds { account: account.into(), complete })
 }
 
-pub fn credited(bytes: &[u8]) -> Result<Response, ClientError> {
-    if read::<accounts::Funds>(bytes)?.complete { Ok(Response::Done) } else { Err(ApiError::Unavailable.into()) }
+pub fn credited(funds: accounts::Funds) -> Decoded {
+    if funds.complete { Ok(Response::Done) } else { Err(ApiError::Unavailable.into()) }
 }
 
-pub fn cashed_out(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::CashedOut(read::<cash_out::CashedOut>(bytes)?.into()))
+pub fn protection(protection: Protection) -> Decoded {
+    Ok(Response::Protection(protection.into()))
 }
 
-pub fn cash_out_quote(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::CashOutQuote(read::<cash_out::CashOutQuote>(bytes)?.into()))
+pub fn cleared_markets(page: cleared::ClearedMarkets) -> Decoded {
+    let items = whole(page.markets.into_iter().map(cleared::ClearedMarket::into_result).collect())?;
+    let next = page.next.map(|next| whole(next.parse().ok())).transpose()?;
+    Ok(Response::ClearedMarkets(Paged { items, next }))
 }
 
-pub fn delay_rules(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::DelayRules(read::<markets::MarketDelayRules>(bytes)?.into()))
+pub fn cleared(answer: cleared::Cleared) -> Decoded {
+    let result = answer.cleared.map(|result| whole(result.into_result())).transpose()?;
+    Ok(Response::Cleared(result.map(Box::new)))
 }
 
-pub fn starting_prices(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::StartingPrices(read::<StartingPrices>(bytes)?.into()))
+pub fn market(market: markets::Market) -> Decoded {
+    Ok(Response::Market(Box::new(market.into())))
 }
 
-pub(super) fn protection(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Protection(read::<Protection>(bytes)?.into()))
+pub fn market_state(market: markets::Market) -> Decoded {
+    Ok(Response::MarketState(Box::new(whole(market.into_state())?)))
+}
+
+pub fn market_rows(page: markets::Markets) -> Decoded {
+    let items = whole(page.markets.into_iter().map(markets::MarketSummary::into_row).collect())?;
+    Ok(Response::MarketRows(Paged { items, next: page.next }))
+}
+
+pub fn delay_rules(rules: markets::MarketDelayRules) -> Decoded {
+    Ok(Response::DelayRules(rules.into()))
+}
+
+pub fn event(event: catalogue::CatalogueEvent) -> Decoded {
+    Ok(Response::Event(Box::new(event.into())))
+}
+
+pub fn events(page: catalogue::CatalogueEvents) -> Decoded {
+    Ok(Response::Events(Paged { items: all(page.events), next: page.next }))
+}
+
+pub fn browsed(found: browse::FoundMarkets) -> Decoded {
+    Ok(Response::Browsed(Box::new(whole(found.into_browsed())?)))
+}
+
+pub fn book(book: market_data::BookDepth) -> Decoded {
+    let market_data::BookDepth { market, status, in_play, sequence, runners, .. } = book;
+    Ok(Response::Book(BookView { market, status, in_play, sequence, runners: all(runners) }))
+}
+
+pub fn depth(book: market_data::BookDepth) -> Decoded {
+    Ok(Response::Depth(Box::new(whole(book.into_view())?)))
+}
+
+pub fn trades(page: market_data::Trades) -> Decoded {
+    let next = page.next.map(|next| whole(market_data::trade_key(&next).ok())).transpose()?;
+    Ok(Response::Trades(TradesPage { trades: all(page.trades), next, complete: page.complete }))
 }

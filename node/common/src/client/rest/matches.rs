@@ -1,47 +1,54 @@
-//! The routes of matches.
+//! The HTTP form of requests about matches.
 
-use hyper::Method;
 use stakehold_actors::{
     api::Response,
-    domain::matches::{MatchAction, MatchCall},
+    domain::{
+        matches::{MatchAction, MatchCall},
+        types::EventId,
+    },
 };
 
-use super::{ClientError, Outgoing, post, read, send};
-use crate::protocol::json::{Empty, markets, matches};
+use super::{Decoded, Outgoing};
+use crate::protocol::{
+    endpoints::matches::{self, Abandon, Postpone, SetCommission, SetTeams},
+    json::{
+        Empty,
+        markets::{OnlyReference, TurnInPlay},
+        matches::{Match, ReportScore},
+    },
+};
 
-pub(super) fn outgoing(MatchCall { event, action }: MatchCall, confirmed: bool) -> Outgoing {
-    let path = |verb| format!("/v1/matches/{event}{verb}");
-    match action {
-        MatchAction::Create(fixture) => send(Method::PUT, path(""), &matches::PutMatch::from(*fixture), view),
-        MatchAction::Open => post(path("/open"), &Empty {}, view),
-        MatchAction::Suspend => post(path("/suspend"), &Empty {}, view),
-        MatchAction::TurnInPlay { bet_delay_s } => post(path("/in-play"), &markets::TurnInPlay { bet_delay_s }, view),
-        MatchAction::Schedule { start, reference } => {
-            post(path("/postpone"), &matches::Postpone { start, reference: Some(reference) }, view)
-        }
-        MatchAction::Score { report, reference } => {
-            post(path("/score"), &matches::ReportScore::new(report, confirmed, reference), view)
-        }
-        MatchAction::Abandon { reference } => {
-            post(path("/abandon"), &matches::Abandon { confirmed, reference: Some(reference) }, view)
-        }
-        MatchAction::Rename { home, away, reference } => {
-            post(path("/teams"), &matches::SetTeams { home, away, reference: Some(reference) }, view)
-        }
-        MatchAction::Keep { reference } => {
-            post(path("/keep"), &markets::OnlyReference { reference: Some(reference) }, view)
-        }
-        MatchAction::SetCommission { commission_bp, markets, reference } => post(
-            path("/commission"),
-            &matches::SetCommission { commission_bp, markets, reference: Some(reference) },
-            view,
-        ),
-        MatchAction::Void { reference } => {
-            post(path("/void"), &markets::OnlyReference { reference: Some(reference) }, view)
-        }
-    }
+pub(super) fn show(event: EventId) -> Outgoing {
+    matches::SHOW.at(event).reading(view)
 }
 
-pub(super) fn view(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Match(Box::new(read::<matches::Match>(bytes)?.into())))
+pub(super) fn outgoing(MatchCall { event, action }: MatchCall, confirmed: bool) -> Outgoing {
+    let request = match action {
+        MatchAction::Create(fixture) => matches::PUT.at(event).with(&(*fixture).into()),
+        MatchAction::Open => matches::OPEN.at(event).with(&Empty {}),
+        MatchAction::Suspend => matches::SUSPEND.at(event).with(&Empty {}),
+        MatchAction::TurnInPlay { bet_delay_s } => matches::IN_PLAY.at(event).with(&TurnInPlay { bet_delay_s }),
+        MatchAction::Schedule { start, reference } => {
+            matches::POSTPONE.at(event).with(&Postpone { start, reference: Some(reference) })
+        }
+        MatchAction::Score { report, reference } => {
+            matches::SCORE.at(event).with(&ReportScore::new(report, confirmed, reference))
+        }
+        MatchAction::Abandon { reference } => {
+            matches::ABANDON.at(event).with(&Abandon { confirmed, reference: Some(reference) })
+        }
+        MatchAction::Rename { home, away, reference } => {
+            matches::TEAMS.at(event).with(&SetTeams { home, away, reference: Some(reference) })
+        }
+        MatchAction::Keep { reference } => matches::KEEP.at(event).with(&OnlyReference { reference: Some(reference) }),
+        MatchAction::SetCommission { commission_bp, markets, reference } => {
+            matches::COMMISSION.at(event).with(&SetCommission { commission_bp, markets, reference: Some(reference) })
+        }
+        MatchAction::Void { reference } => matches::VOID.at(event).with(&OnlyReference { reference: Some(reference) }),
+    };
+    request.reading(view)
+}
+
+fn view(view: Match) -> Decoded {
+    Ok(Response::Match(Box::new(view.into())))
 }

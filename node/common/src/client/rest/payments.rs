@@ -9,57 +9,55 @@ use stakehold_actors::{
     },
 };
 
-use super::{ClientError, Outgoing, get, post, read, url::Url};
-use crate::protocol::json::{
-    Empty,
-    accounts::MoveMoney,
-    payments::{ClaimWithdrawal, Payment, Payments, cursor, parse_cursor},
-    word,
+use super::{ClientError, Decoded, Outgoing};
+use crate::protocol::{
+    endpoints::{
+        accounts::MoveMoney,
+        payments::{self, ClaimWithdrawal},
+    },
+    json::{
+        Empty,
+        payments::{Payment, Payments, cursor, parse_cursor},
+        word,
+    },
 };
 
 pub(super) fn outgoing(request: PaymentRequest) -> Outgoing {
-    match request {
+    let request = match request {
         PaymentRequest::Begin { account, flow, amount, reference } => {
-            let list = if flow == Flow::Deposit { "deposits" } else { "withdrawals" };
-            post(
-                format!("/v1/accounts/{account}/payments/{list}"),
-                &MoveMoney { amount, reference: Some(reference) },
-                one,
-            )
+            let endpoint = if flow == Flow::Deposit { payments::DEPOSIT } else { payments::WITHDRAW };
+            endpoint.at(account).with(&MoveMoney { amount, reference: Some(reference) })
         }
-        PaymentRequest::Get { account, payment } => get(format!("/v1/accounts/{account}/payments/{payment}"), one),
+        PaymentRequest::Get { account, payment } => payments::SHOW.at((account, payment)),
         PaymentRequest::List(query) => {
-            Url::new(query.account.map_or("/v1/payments".into(), |account| format!("/v1/accounts/{account}/payments")))
-                .each("status", query.status.map(word))
-                .each("cursor", query.before.map(cursor))
-                .with("limit", query.limit)
-                .get(page)
+            let list = query.account.map_or(payments::LIST.into(), |account| payments::OF_ACCOUNT.at(account));
+            let list = list.each("status", query.status.map(word)).each("cursor", query.before.map(cursor));
+            return list.query("limit", query.limit).reading(page);
         }
         PaymentRequest::Review { account, payment, approves } => {
-            let verb = if approves { "approve" } else { "reject" };
-            post(format!("/v1/accounts/{account}/payments/{payment}/{verb}"), &Empty {}, one)
+            let endpoint = if approves { payments::APPROVE } else { payments::REJECT };
+            endpoint.at((account, payment)).with(&Empty {})
         }
-        PaymentRequest::ByStaff { account, payment, step } => {
-            let (verb, reference) = match step {
-                StaffStep::Claim(reference) => ("claim", Some(reference)),
-                StaffStep::Release => ("release", None),
-                StaffStep::MarkPaid => ("paid", None),
-            };
-            post(format!("/v1/accounts/{account}/payments/{payment}/{verb}"), &ClaimWithdrawal { reference }, one)
-        }
-    }
+        PaymentRequest::ByStaff { account, payment, step } => match step {
+            StaffStep::Claim(reference) => {
+                payments::CLAIM.at((account, payment)).with(&ClaimWithdrawal { reference: Some(reference) })
+            }
+            StaffStep::Release => payments::RELEASE.at((account, payment)).with(&Empty {}),
+            StaffStep::MarkPaid => payments::MARK_PAID.at((account, payment)).with(&Empty {}),
+        },
+    };
+    request.reading(one)
 }
 
 fn malformed(why: &str) -> ClientError {
     ClientError::Protocol(format!("The answer has a malformed payment: {why}."))
 }
 
-fn one(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Payment(Box::new(read::<Payment>(bytes)?.try_into().map_err(malformed)?)))
+fn one(payment: Payment) -> Decoded {
+    Ok(Response::Payment(Box::new(payment.try_into().map_err(malformed)?)))
 }
 
-fn page(bytes: &[u8]) -> Result<Response, ClientError> {
-    let Payments { payments, next } = read(bytes)?;
+fn page(Payments { payments, next }: Payments) -> Decoded {
     let items = payments.into_iter().map(PaymentView::try_from).collect::<Result<_, _>>().map_err(malformed)?;
     Ok(Response::Payments(Paged { items, next: next.as_deref().map(parse_cursor).transpose().map_err(malformed)? }))
 }

@@ -1,69 +1,57 @@
 //! The sportsbook's requests and responses over HTTP.
 
-use hyper::Method;
 use stakehold_actors::{
     api::{
-        ApiError, Response,
+        ApiError,
         sportsbook::{BookRequest, BookResponse},
     },
-    domain::{containers::paging::Paged, ordering::batch::BatchRefusal, types::Refusal},
+    domain::{containers::paging::Paged, ordering::batch::BatchRefusal, sportsbook::HouseTerms, types::Refusal},
 };
 
-use super::{ClientError, Outgoing, Url, failure, get, post, read, send};
-use crate::protocol::json::{
-    ErrorBody, all,
-    sportsbook::{
-        AllOdds, MarketOffer, Odds, Offer, OfferWithheld, SetMatchOdds, SetOdds, Sportsbook, SportsbookTerms,
+use super::{ClientError, Decoded, Outgoing, failure, read};
+use crate::protocol::{
+    endpoints::sportsbook::{self, SetMatchOdds},
+    json::{
+        ErrorBody, all,
+        sportsbook::{AllOdds, MarketOffer, Odds, SetSportsbookTerms, Sportsbook},
+        tickets::{Ticket, Tickets},
     },
-    tickets::{PlaceTicket, Ticket, Tickets},
 };
 
 pub(super) fn outgoing(request: BookRequest) -> Outgoing {
     match request {
-        BookRequest::Place(request) => post("/v1/tickets".into(), &PlaceTicket::from(request), ticket),
-        BookRequest::Ticket { account, ticket: id } => get(format!("/v1/accounts/{account}/tickets/{id}"), ticket),
+        BookRequest::Place(request) => sportsbook::PLACE.with(&request.into()).reading(ticket),
+        BookRequest::Ticket { account, ticket: id } => sportsbook::TICKET.at((account, id)).reading(ticket),
         BookRequest::Tickets { account, finalised, before, limit } => {
-            let url = Url::new(format!("/v1/accounts/{account}/tickets")).with("final", finalised);
-            url.each("before", before).with("limit", limit).get(|bytes| {
-                let Tickets { tickets, next } = read(bytes)?;
-                Ok(BookResponse::Tickets(Paged { items: all(tickets), next }).into())
-            })
+            let list = sportsbook::TICKETS.at(account).query("final", finalised);
+            list.each("before", before).query("limit", limit).reading(tickets)
         }
-        BookRequest::Odds { market } => get(format!("/v1/markets/{market}/odds"), odds),
-        BookRequest::SetOdds { market, odds: fed } => {
-            send(Method::PUT, format!("/v1/markets/{market}/odds"), &SetOdds::from(fed), odds)
+        BookRequest::Odds { market } => sportsbook::ODDS.at(market).reading(odds),
+        BookRequest::SetOdds { market, odds: fed } => sportsbook::SET_ODDS.at(market).with(&fed.into()).reading(odds),
+        BookRequest::Offer { market } => sportsbook::OFFER.at(market).reading(offer),
+        BookRequest::SetOffer { market, offer: Some(terms) } => {
+            sportsbook::SET_OFFER.at(market).with(&terms.into()).reading(offer)
         }
-        BookRequest::Offer { market } => get(format!("/v1/markets/{market}/offer"), offer),
-        BookRequest::SetOffer { market, offer: terms } => {
-            let path = format!("/v1/markets/{market}/offer");
-            match terms {
-                Some(terms) => send(Method::PUT, path, &Offer::from(terms), offer),
-                None => Outgoing { method: Method::DELETE, ..get(path, offer) },
-            }
-        }
-        BookRequest::Withheld { market } => get(format!("/v1/markets/{market}/offer/withheld"), |bytes| {
-            Ok(BookResponse::Withheld(read::<OfferWithheld>(bytes)?.withheld.map(|reason| reason.code)).into())
-        }),
-        BookRequest::House => get("/v1/sportsbook".into(), house),
-        BookRequest::SetTerms(terms) => {
-            send(Method::PUT, "/v1/sportsbook".into(), &SportsbookTerms::from(terms), house)
+        BookRequest::SetOffer { market, offer: None } => sportsbook::END_OFFER.at(market).reading(offer),
+        BookRequest::Withheld { market } => sportsbook::WITHHELD
+            .at(market)
+            .reading(|answer| Ok(BookResponse::Withheld(answer.withheld.map(|reason| reason.code)).into())),
+        BookRequest::House => sportsbook::HOUSE.at(()).reading(house),
+        BookRequest::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => {
+            let body = SetSportsbookTerms { total_bankroll: None, bankroll: Some(bankroll), min_stake, max_return };
+            sportsbook::SET_TERMS.with(&body).reading(house)
         }
         BookRequest::AllOdds { after, limit } => {
-            Url::new("/v1/sportsbook/odds").each("after", after).with("limit", limit).get(all_odds)
+            sportsbook::ALL_ODDS.each("after", after).query("limit", limit).reading(all_odds)
         }
         BookRequest::SetMatchOdds { event, odds } => {
-            send(Method::PUT, format!("/v1/matches/{event}/odds"), &SetMatchOdds { markets: all(odds) }, all_odds)
+            sportsbook::SET_MATCH_ODDS.at(event).with(&SetMatchOdds { markets: all(odds) }).reading(all_odds)
         }
     }
 }
 
-fn all_odds(bytes: &[u8]) -> Result<Response, ClientError> {
-    let AllOdds { markets, next } = read(bytes)?;
-    Ok(BookResponse::AllOdds(Paged { items: all(markets), next }).into())
-}
-
 /// A ticket's refusal has an error status over HTTP, but is a [`BookResponse`]. The exceptions are not verdicts.
-pub fn ticket_refusal(status: u16, bytes: &[u8]) -> Result<Response, ClientError> {
+pub fn ticket_refusal(status: u16, bytes: &[u8]) -> Decoded {
     match failure(status, bytes) {
         ClientError::Api(ApiError::Refused(refusal))
             if !matches!(refusal, Refusal::ReferenceReused | Refusal::UnknownAccount | Refusal::TooManyTickets) =>
@@ -74,19 +62,26 @@ pub fn ticket_refusal(status: u16, bytes: &[u8]) -> Result<Response, ClientError
     }
 }
 
-fn ticket(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(BookResponse::Ticket(read::<Ticket>(bytes)?.into()).into())
+fn ticket(ticket: Ticket) -> Decoded {
+    Ok(BookResponse::Ticket(ticket.into()).into())
 }
 
-fn odds(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(BookResponse::Odds(read::<Odds>(bytes)?.into()).into())
+fn tickets(Tickets { tickets, next }: Tickets) -> Decoded {
+    Ok(BookResponse::Tickets(Paged { items: all(tickets), next }).into())
 }
 
-fn offer(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(BookResponse::Offer(read::<MarketOffer>(bytes)?.into()).into())
+fn odds(odds: Odds) -> Decoded {
+    Ok(BookResponse::Odds(odds.into()).into())
 }
 
-fn house(bytes: &[u8]) -> Result<Response, ClientError> {
-    let Sportsbook { terms, totals, .. } = read(bytes)?;
+fn all_odds(AllOdds { markets, next }: AllOdds) -> Decoded {
+    Ok(BookResponse::AllOdds(Paged { items: all(markets), next }).into())
+}
+
+fn offer(offer: MarketOffer) -> Decoded {
+    Ok(BookResponse::Offer(offer.into()).into())
+}
+
+fn house(Sportsbook { terms, totals, .. }: Sportsbook) -> Decoded {
     Ok(BookResponse::House(terms.into(), totals.into()).into())
 }

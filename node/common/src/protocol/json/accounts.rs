@@ -7,7 +7,7 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-use super::{mirror, named};
+use super::mirror;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -96,17 +96,6 @@ pub struct Accounts {
     pub accounts: Vec<AccountSummary>,
 }
 
-/// A deposit or a withdrawal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct MoveMoney {
-    #[schema(value_type = named::Amount)]
-    pub amount: Minor,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
 mirror! {
     /// The result of a deposit or withdrawal.
     Receipt = WalletReceipt {
@@ -120,45 +109,6 @@ mirror! {
         #[schema(value_type = i64)]
         available: Minor,
     }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetCap {
-    /// Maximum exposure over all markets, in minor units. `null` removes the cap.
-    #[serde(default)]
-    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000_000_000_i64)]
-    pub cap: Option<Minor>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetDiscount {
-    /// In basis points of the commission: 2,500 takes a quarter off, 10,000 all of it.
-    #[schema(maximum = 10_000)]
-    pub discount_bp: u32,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Heartbeat {
-    /// The account to act for. Required with the operator's token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
-    pub account: Option<AccountId>,
-    /// All of the account's unmatched orders are cancelled unless another heartbeat arrives within this many
-    /// milliseconds: 500 to 86,400,000 (one day). 0 disarms the heartbeat.
-    #[schema(example = 5_000, maximum = 86_400_000)]
-    pub timeout_ms: u64,
-    /// Asks for `expired_at`. Use a new number for each call, and the same one for its retries.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nonce: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

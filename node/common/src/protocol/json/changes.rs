@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{CancelOrder, CancelReport, WhichOrder},
-    domain::types::{AccountId, MarketId, Minor, OrderId, Persistence, Reference, Refusal},
+    domain::types::{AccountId, Minor, OrderId, Reference, Refusal},
 };
 use utoipa::ToSchema;
 
@@ -105,47 +105,4 @@ impl From<CancelledOrder> for CancelReport {
     fn from(order: CancelledOrder) -> Self {
         Self { order: order.order, outcome: order.code.map_or(Ok(order.cancelled), Err) }
     }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CancelAll {
-    /// The account to act for. Required with the operator's token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
-    pub account: Option<AccountId>,
-    /// The market to cancel in. If omitted, every market cancels independently, the call waits at most a second for
-    /// each, and the response lists no orders. Orders still in their bet delay or being funded are cancelled too, but
-    /// never listed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
-    pub market: Option<MarketId>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Replace {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
-    pub account: Option<AccountId>,
-    /// The new price in hundredths. The order loses its time priority. A post-only order stays post-only and is refused
-    /// if it would match.
-    #[schema(value_type = named::Price)]
-    pub price: u32,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-    /// Refuses with `MARKET_CHANGED` unless the market has this `version` when the order executes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub market_version: Option<u64>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ChangePersistence {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<u64>)]
-    pub account: Option<AccountId>,
-    #[schema(value_type = named::Persistence)]
-    pub persistence: Persistence,
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::time;
+use super::{mirror, time};
 use crate::{
     forecast::{MINUTE_MS, load::Load, peak::EVENT_AFTER_MINUTES},
     protocol::bounds,
@@ -42,25 +42,15 @@ pub struct NodeCounts {
     pub current: u32,
 }
 
-/// Load in one minute.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct MinuteLoad {
-    /// Orders and other writes.
-    pub commands: u64,
-    pub requests: u64,
-    /// The most that are open at once.
-    pub connections: u64,
-}
-
-impl From<Load> for MinuteLoad {
-    fn from(Load { commands, requests, connections }: Load) -> Self {
-        Self { commands, requests, connections }
-    }
-}
-
-impl From<MinuteLoad> for Load {
-    fn from(MinuteLoad { commands, requests, connections }: MinuteLoad) -> Self {
-        Self { commands, requests, connections }
+mirror! {
+    /// Load in one minute.
+    #[derive(Copy, Default, Eq)]
+    MinuteLoad = Load {
+        /// Orders and other writes.
+        commands: u64,
+        requests: u64,
+        /// The most that are open at once.
+        connections: u64,
     }
 }
 

@@ -142,18 +142,19 @@ impl From<DepthView> for Traded {
     }
 }
 
-/// An account's matched bets in a market, before commission. All zero once the market has paid the account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Position {
-    #[schema(value_type = u64)]
-    pub account: AccountId,
-    #[schema(value_type = u64)]
-    pub market: MarketId,
-    /// Includes unmatched orders, and the reserve in a covered market.
-    #[schema(value_type = i64)]
-    pub exposure: Minor,
-    /// The runners that were not removed.
-    pub runners: Vec<RunnerPosition>,
+mirror! {
+    /// An account's matched bets in a market, before commission. All zero once the market has paid the account.
+    Position = PositionView {
+        #[schema(value_type = u64)]
+        account: AccountId,
+        #[schema(value_type = u64)]
+        market: MarketId,
+        /// Includes unmatched orders, and the reserve in a covered market.
+        #[schema(value_type = i64)]
+        exposure: Minor,
+        /// The runners that were not removed.
+        runners: Vec<RunnerPosition> => all,
+    }
 }
 
 mirror! {
@@ -172,32 +173,21 @@ mirror! {
     }
 }
 
-impl From<PositionView> for Position {
-    fn from(PositionView { account, market, exposure, runners }: PositionView) -> Self {
-        Self { account, market, exposure, runners: all(runners) }
-    }
-}
-
-impl From<Position> for PositionView {
-    fn from(Position { account, market, exposure, runners }: Position) -> Self {
-        Self { account, market, exposure, runners: all(runners) }
-    }
-}
-
 /// A market's price history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Prices {
     pub runners: Vec<RunnerPrices>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct RunnerPrices {
-    #[schema(value_type = u64)]
-    pub runner: RunnerId,
-    /// Oldest first. A bucket without trades has no candle.
-    pub candles: Vec<Candle>,
-    /// Older trades were left out: ask again with the first candle's time as `to`.
-    pub truncated: bool,
+mirror! {
+    RunnerPrices = RunnerHistory {
+        #[schema(value_type = u64)]
+        runner: RunnerId,
+        /// Oldest first. A bucket without trades has no candle.
+        candles: Vec<Candle> => all,
+        /// Older trades were left out: ask again with the first candle's time as `to`.
+        truncated: bool,
+    }
 }
 
 mirror! {
@@ -210,18 +200,6 @@ mirror! {
         close: u32,
         #[schema(value_type = i64)]
         volume: Minor,
-    }
-}
-
-impl From<RunnerHistory> for RunnerPrices {
-    fn from(RunnerHistory { runner, truncated, candles }: RunnerHistory) -> Self {
-        Self { runner, truncated, candles: all(candles) }
-    }
-}
-
-impl From<RunnerPrices> for RunnerHistory {
-    fn from(RunnerPrices { runner, truncated, candles }: RunnerPrices) -> Self {
-        Self { runner, truncated, candles: all(candles) }
     }
 }
 

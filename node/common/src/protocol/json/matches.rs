@@ -138,41 +138,6 @@ pub struct ReportScore {
     pub reference: Option<Reference>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Abandon {
-    /// Pays at once, without the rest. Only the operator's token may say so.
-    #[serde(default, skip_serializing_if = "super::is_default")]
-    pub confirmed: bool,
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
-/// The teams' new names. The event is then called `HOME v AWAY`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetTeams {
-    #[schema(max_length = 48, example = "Arsenal")]
-    pub home: String,
-    #[schema(max_length = 48, example = "Chelsea")]
-    pub away: String,
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetCommission {
-    #[schema(maximum = 10_000, example = 200)]
-    pub commission_bp: u32,
-    /// Defaults to all of the event. Those that have an order or are in play keep their commission.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<u64>, max_items = 1_000)]
-    pub markets: Vec<MarketId>,
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct WaitingMatches {
     /// Earliest first.
@@ -233,17 +198,6 @@ impl ReportScore {
     pub fn into_parts(self) -> (Scoreboard, Option<Reference>) {
         (board_in([self.live, self.half_time, self.full_time]), self.reference)
     }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Postpone {
-    /// The new start. Without one, the event is suspended, and a match cannot open until it has one.
-    #[serde(default, deserialize_with = "time::optional", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Time>)]
-    pub start: Option<u64>,
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
 }
 
 /// An event's markets, with its teams and score if it is a match.

@@ -1,5 +1,6 @@
 //! The JSON bodies of the HTTP API. Amounts are in minor units, prices in hundredths, and times in milliseconds since
-//! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
+//! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions. A body
+//! that only carries a request's arguments may stand beside its [endpoint](super::endpoints) instead.
 //!
 //! - [`accounts`]: wallets, statements and tokens.
 //! - [`payments`]: deposits and withdrawals through a provider.
@@ -84,11 +85,12 @@ pub mod streams;
 pub mod tickets;
 pub mod time;
 
-/// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
-/// the others. `optional` fields come from elsewhere, and are left out while they have their default.
+/// Defines a JSON object with the fields of an API type, and conversions both ways. `=> all` converts the items of a
+/// list. A `derived` field is computed from the others. `optional` fields come from elsewhere, and are left out while
+/// they have their default.
 macro_rules! mirror {
     (
-        $(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty),* $(,)? }
+        $(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty $(=> $convert:ident)?),* $(,)? }
         $(derived { $(#[$derived_meta:meta])* $derived:ident : $derived_type:ty = $value:expr })?
         $(optional { $($(#[$optional_meta:meta])* $optional:ident : $optional_type:ty),* $(,)? })?
     ) => {
@@ -106,11 +108,11 @@ macro_rules! mirror {
 
         impl From<$api> for $name {
             fn from($api { $($field),* }: $api) -> Self {
-                Self { $($derived: $value,)? $($($optional: Default::default(),)*)? $($field),* }
+                Self { $($derived: $value,)? $($($optional: Default::default(),)*)? $($field: $($convert)?($field)),* }
             }
         }
         impl From<$name> for $api {
-            fn from($name { $($field,)* .. }: $name) -> Self { Self { $($field),* } }
+            fn from($name { $($field,)* .. }: $name) -> Self { Self { $($field: $($convert)?($field)),* } }
         }
     };
 }

@@ -135,15 +135,6 @@ pub struct PaymentProviders {
     pub staff_payouts: bool,
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ClaimWithdrawal {
-    /// Lets the same caller repeat the claim after a lost answer. Without it, a second claim is refused.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReconcilePayments {
@@ -182,5 +173,5 @@ pub struct LatestReconciliation {
 }
 
 /// A provider's event. The exchange reads only which payment it names, and fetches that from the provider.
-#[derive(Debug, ToSchema)]
+#[derive(Debug, Deserialize, ToSchema)]
 pub struct WebhookEvent {}

@@ -56,34 +56,6 @@ mirror! {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetLimit {
-    #[schema(value_type = named::LimitKind)]
-    pub kind: LimitKind,
-    #[schema(value_type = named::Period)]
-    pub period: Period,
-    /// In minor units. `null` asks to remove the limit.
-    #[serde(default)]
-    #[schema(value_type = Option<i64>, minimum = 0)]
-    pub amount: Option<Minor>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct TimeOut {
-    #[schema(minimum = 24, maximum = 1008)]
-    pub hours: u32,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Exclude {
-    /// A month is 31 days.
-    #[schema(minimum = 6, maximum = 1200)]
-    pub months: u32,
-}
-
 /// A change of an account's limits, time-out or exclusion.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]

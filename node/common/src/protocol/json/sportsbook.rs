@@ -205,27 +205,20 @@ pub struct RunnerRisk {
     pub multiples: i64,
 }
 
-/// A feed's prices for a market. They replace all earlier ones.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetOdds {
-    /// The market's epoch, with which the prices end.
-    pub epoch: u64,
-    /// Odds whose sequence is not above the latest of their epoch are ignored.
-    #[schema(minimum = 1)]
-    pub sequence: u64,
-    pub prices: Vec<RunnerPrice>,
-    #[serde(deserialize_with = "time::required")]
-    #[schema(value_type = named::Time)]
-    pub valid_until: u64,
-}
-
-/// A feed's prices for several markets of an event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SetMatchOdds {
-    #[schema(min_items = 1, max_items = 64)]
-    pub markets: Vec<MarketOdds>,
+mirror! {
+    /// A feed's prices for a market. They replace all earlier ones.
+    #[serde(deny_unknown_fields)]
+    SetOdds = FeedOdds {
+        /// The market's epoch, with which the prices end.
+        epoch: u64,
+        /// Odds whose sequence is not above the latest of their epoch are ignored.
+        #[schema(minimum = 1)]
+        sequence: u64,
+        prices: Vec<RunnerPrice> => all,
+        #[serde(deserialize_with = "time::required")]
+        #[schema(value_type = named::Time)]
+        valid_until: u64,
+    }
 }
 
 /// A market, and the fields of a call on its own odds.
@@ -368,18 +361,6 @@ impl From<MarketOffer> for OfferView {
             (RunnerId(runner), sportsbook::RunnerRisk { singles: Minor(singles), multiples: Minor(multiples) })
         };
         Self { market, offer: offer.map(Into::into), risks: risks.into_iter().map(risk).collect() }
-    }
-}
-
-impl From<FeedOdds> for SetOdds {
-    fn from(FeedOdds { epoch, sequence, prices, valid_until }: FeedOdds) -> Self {
-        Self { epoch, sequence, prices: all(prices), valid_until }
-    }
-}
-
-impl From<SetOdds> for FeedOdds {
-    fn from(SetOdds { epoch, sequence, prices, valid_until }: SetOdds) -> Self {
-        Self { epoch, sequence, prices: all(prices), valid_until }
     }
 }
 

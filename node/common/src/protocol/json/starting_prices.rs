@@ -1,25 +1,24 @@
 //! Projected and actual starting prices (SP) as JSON.
 
-use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     ordering::starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices as ApiPrices},
     types::{MarketId, Minor, RunnerId},
 };
-use utoipa::ToSchema;
 
 use super::{all, mirror, named};
 
-/// Every change of these comes with a delta in the market's feed, if need be an empty one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct StartingPrices {
-    #[schema(value_type = u64)]
-    pub market: MarketId,
-    /// The feed sequence of the last change that is included.
-    pub sequence: u64,
-    #[schema(value_type = named::Reconciliation)]
-    pub reconciliation: Reconciliation,
-    /// Empty in a market without the flag `starting_price`.
-    pub runners: Vec<RunnerStartingPrice>,
+mirror! {
+    /// Every change of these comes with a delta in the market's feed, if need be an empty one.
+    StartingPrices = ApiPrices {
+        #[schema(value_type = u64)]
+        market: MarketId,
+        /// The feed sequence of the last change that is included.
+        sequence: u64,
+        #[schema(value_type = named::Reconciliation)]
+        reconciliation: Reconciliation,
+        /// Empty in a market without the flag `starting_price`.
+        runners: Vec<RunnerStartingPrice> => all,
+    }
 }
 
 mirror! {
@@ -53,17 +52,5 @@ mirror! {
         /// The most that the order can lose: for a back, its stake.
         #[schema(value_type = i64)]
         liability: Minor,
-    }
-}
-
-impl From<ApiPrices> for StartingPrices {
-    fn from(ApiPrices { market, sequence, reconciliation, runners }: ApiPrices) -> Self {
-        Self { market, sequence, reconciliation, runners: all(runners) }
-    }
-}
-
-impl From<StartingPrices> for ApiPrices {
-    fn from(StartingPrices { market, sequence, reconciliation, runners }: StartingPrices) -> Self {
-        Self { market, sequence, reconciliation, runners: all(runners) }
     }
 }

@@ -6,13 +6,13 @@ use hyper::{Method, body::Incoming, http::request::Parts};
 use serde_json::{Value, json};
 
 use super::call::Credentials;
-use crate::frontend::{
-    http::query::unescape,
-    service::{
+use crate::{
+    frontend::service::{
         Api,
         login::{Attempt, Code, LoginError, Step},
         upload::{Purpose, Sender},
     },
+    protocol::endpoints::query::unescape,
 };
 
 const FORM_BYTES_MAX: usize = 4 << 10;

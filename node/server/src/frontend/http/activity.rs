@@ -15,10 +15,11 @@ use stakehold_actors::{
     },
 };
 
-use super::{call, input::Input};
+use super::call;
 use crate::{
     frontend::service::RequestContext,
     protocol::{
+        endpoints::Input,
         json::people::{AccountActivity, ActivityBet, ActivityLine},
         problem::Problem,
     },

@@ -11,16 +11,11 @@ use stakehold_actors::{
     },
 };
 
-use super::{
-    call,
-    input::Input,
-    logins::grant,
-    reply::Reply,
-    routes::{Act, AdminRoute, BackupRoute, MemberRoute, Route, Special},
-};
+use super::{call, logins::grant, reply::Reply};
 use crate::{
     frontend::service::{CallError, RequestContext, admin::IssuedCode},
     protocol::{
+        endpoints::{Act, Input, Route, Special, admin::AdminRoute, backup::BackupRoute, members::MemberRoute},
         json::{
             Empty,
             acts::{self, Acts, Approval, Approvals, ApproveAll, ApprovedAll, FailedApproval},

@@ -22,18 +22,16 @@ use stakehold_actors::{
 };
 use tokio_util::sync::CancellationToken;
 
-pub use super::reply::Reply;
 use super::{
     admin,
     body::Body,
     call, console,
     cors::Cors,
     idempotency,
-    input::{Input, Query},
     reply::{authenticated, bearer, wrong_method},
     request_id::{Identity, REQUEST_ID},
     rights,
-    routes::{self, Access, Act, Answer, Found, PaymentRoute, ROUTES, Route, Special},
+    routes::{self, Found},
     special::Client,
     upload::{RequestBody, Upload, discard},
 };
@@ -44,10 +42,13 @@ use crate::{
         upload::{Purpose, Sender},
     },
     protocol::{
+        endpoints::{Access, Act, Answer, Input, Query, ROUTES, Route, Special, payments::PaymentRoute},
         json::{self, acts::REASON},
         problem::{NEEDS_FACTOR, Problem},
     },
 };
+
+pub use super::reply::Reply;
 
 /// Stands in for the caller of a public route. No account can have this number.
 const ANONYMOUS: Principal = Principal::Account(AccountId(u64::MAX));
@@ -160,7 +161,7 @@ impl Api {
                 if let Some(reason) = reason(context.principal(), headers)? {
                     context.set_reason(&reason)?;
                 }
-                context.is_cancel = ["cancel", "cancel_order", "cancel_all"].contains(&route.name);
+                context.is_cancel = route.is_cancel;
                 // The full cost depends on the body, which only an admitted client may make the node read.
                 context.prepay(1)?;
                 context.admit()?;
@@ -168,12 +169,12 @@ impl Api {
                     context.begin_read()?;
                 }
                 let sender = Sender::Known(context.payer());
-                (context.principal(), self.uploads.read(sender, body, route.body_bytes_max()).await?)
+                (context.principal(), self.uploads.read(sender, body, route.body_limit()).await?)
             }
             None if route.body.is_some() => {
                 let is_webhook = matches!(route.act, Act::Special(Special::Payments(PaymentRoute::Webhook(_))));
                 let sender = Sender::Anonymous(if is_webhook { Purpose::Webhook } else { Purpose::Login }, address);
-                (ANONYMOUS, self.uploads.read(sender, body, route.body_bytes_max()).await?)
+                (ANONYMOUS, self.uploads.read(sender, body, route.body_limit()).await?)
             }
             None => (ANONYMOUS, Upload::default()),
         };

@@ -4,10 +4,11 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use stakehold_actors::api::ApiError;
 
-use super::{input::Input, reply::Reply, routes::BackupRoute};
+use super::reply::Reply;
 use crate::{
     frontend::service::{Api, payments::RECONCILE_DAYS},
     protocol::{
+        endpoints::{Input, backup::BackupRoute},
         json::{
             Empty,
             backup::{BackupReport, Resume, Resumed},

@@ -3,17 +3,18 @@
 use hyper::StatusCode;
 use stakehold_actors::{
     api::{
-        self, ApiError,
+        self, ApiError, RoutingKey,
         sportsbook::{BookRequest, BookResponse},
     },
     domain::types::{ApprovalId, MarketId, MarketStatus, Reference, Refusal},
 };
 
-use super::{reply::Reply, routes::Answer};
+use super::reply::Reply;
 use crate::{
     frontend::service::{CallError, RequestContext},
     protocol::{
         diagnosis,
+        endpoints::Answer,
         json::{
             self,
             sportsbook::{MarketOffer, Odds, WithheldReason},
@@ -125,13 +126,14 @@ impl From<CallError> for Problem {
     }
 }
 
-/// The read that fetches the new state when a write returns only `Done`.
+/// The read that fetches the new state when an operator's write returns only `Done`.
 fn follow_up_read(request: &api::Request) -> Option<api::Request> {
-    match request {
-        api::Request::SetAccountCap { account, .. } | api::Request::SetAccountDiscount { account, .. } => {
-            Some(api::Request::GetAccount { account: *account })
-        }
-        _ => diagnosis::operated_market(request).map(|market| api::Request::GetMarket { market }),
+    let spec = request.spec();
+    match spec.key {
+        _ if spec.access != api::Access::Operator || spec.kind == api::Kind::Read => None,
+        RoutingKey::Account(account) => Some(api::Request::GetAccount { account }),
+        RoutingKey::Market(market) => Some(api::Request::GetMarket { market }),
+        RoutingKey::Event(_) | RoutingKey::Cluster => None,
     }
 }
 

@@ -8,10 +8,11 @@ use stakehold_actors::{
     },
 };
 
-use super::{call, input::Input, reply::Reply, routes::CaseRoute};
+use super::{call, reply::Reply};
 use crate::{
     frontend::service::{CallError, RequestContext},
     protocol::{
+        endpoints::{Input, cases::CaseRoute},
         json::{
             Empty,
             cases::{self, Case, Cases, OpenCase},

@@ -5,11 +5,12 @@ use hyper::StatusCode;
 use stakehold_actors::api::{Request, Response};
 use stakehold_raft::{CellId, NodeId};
 
-use super::{call, input::Input, reply::Reply};
+use super::{call, reply::Reply};
 use crate::{
     frontend::service::{Api, RequestContext, dev::NodeCommand},
     protocol::{
         cell_name,
+        endpoints::Input,
         json::{
             Empty,
             cluster::{Audit, Status, WorstCase},

@@ -3,10 +3,11 @@
 use hyper::HeaderMap;
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
-use super::{call, idempotency, input::Input, reply::Reply, routes::corrections::CorrectionRoute};
+use super::{call, idempotency, reply::Reply};
 use crate::{
     frontend::service::{CallError, RequestContext},
     protocol::{
+        endpoints::{Input, corrections::CorrectionRoute},
         json::{Empty, corrections::Correction},
         problem::Problem,
     },

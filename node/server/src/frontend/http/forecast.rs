@@ -2,10 +2,11 @@
 
 use hyper::StatusCode;
 
-use super::{input::Input, reply::Reply};
+use super::reply::Reply;
 use crate::{
     frontend::service::{Api, RequestContext},
     protocol::{
+        endpoints::Input,
         json::{
             Empty,
             forecast::{MINUTES_DEFAULT, MINUTES_MAX, NewCalendarEntry},

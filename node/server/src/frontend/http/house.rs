@@ -8,10 +8,11 @@ use stakehold_actors::{
     domain::types::Minor,
 };
 
-use super::{call, input::Input, reply::Reply};
+use super::{call, reply::Reply};
 use crate::{
     frontend::service::{Api, CallError, RequestContext},
     protocol::{
+        endpoints::Input,
         json::sportsbook::{SetSportsbookTerms, Sportsbook},
         problem::Problem,
     },

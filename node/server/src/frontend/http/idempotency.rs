@@ -6,8 +6,7 @@ use stakehold_actors::{
     domain::types::Reference,
 };
 
-use super::input::Input;
-use crate::protocol::problem::Problem;
+use crate::protocol::{endpoints::Input, problem::Problem};
 
 const KEY: HeaderName = HeaderName::from_static("idempotency-key");
 

@@ -5,23 +5,20 @@ use std::net::IpAddr;
 use futures::{StreamExt as _, stream};
 use hyper::StatusCode;
 use stakehold_actors::{
-    api::sportsbook::{BookRequest, BookResponse},
-    domain::types::TicketId,
-};
-use stakehold_actors::{
-    api::{ApiError, Request, Response},
-    domain::{command::AdminCommand, types::Refusal},
+    api::{
+        ApiError, Request, Response,
+        sportsbook::{BookRequest, BookResponse},
+    },
+    domain::{
+        command::AdminCommand,
+        types::{Refusal, TicketId},
+    },
 };
 use stakehold_raft::CellId;
 
 use super::{
     call,
-    input::Input,
     reply::{Reply, authenticated},
-    routes::{
-        LogRoute,
-        ledger_log::{BYTES, NOTE},
-    },
 };
 use crate::{
     frontend::service::{
@@ -29,6 +26,10 @@ use crate::{
         ledger_log::{LogAnswer, LogError, LogQuery, LogSource},
     },
     protocol::{
+        endpoints::{
+            Input,
+            ledger_log::{BYTES, LogRoute, NOTE},
+        },
         json::{
             Empty,
             log::{CellLog, LogState, LogStatus, ReopenLog},

@@ -2,12 +2,13 @@
 
 use stakehold_actors::domain::customers::keys::{Grant, Scope};
 
-use super::{input::Input, reply::Reply, routes::LoginRoute, sign_in::second_factor};
+use super::{reply::Reply, sign_in::second_factor};
 use crate::{
     config::access,
     frontend::service::{Api, RequestContext, login::Offer},
     identity::client_certificate,
     protocol::{
+        endpoints::{Input, logins::LoginRoute},
         json::{
             Empty, all,
             factors::{AddedFactor, BeginEnrolment, ConfirmEnrolment, Enrolment, LoginFactors, RecoveryCodes},

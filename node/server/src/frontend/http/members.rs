@@ -7,10 +7,11 @@ use stakehold_raft::{
     topology::{Change, JoinToken, NodeRole, Refusal, RefusalKind, SettingsChange},
 };
 
-use super::{input::Input, reply::Reply, routes::MemberRoute};
+use super::reply::Reply;
 use crate::{
     frontend::service::{Api, membership::Membership},
     protocol::{
+        endpoints::{Input, members::MemberRoute},
         json::members::{
             ChangeMemberState, IssuedJoinToken, Members, NewJoinToken, TOKEN_TTL_S_DEFAULT, TOKEN_TTL_S_MAX,
             UpdateMember, UpdatePlacementSettings,

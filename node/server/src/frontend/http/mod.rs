@@ -7,7 +7,7 @@
 //! - [`http3`]: HTTP/3 over QUIC.
 //! - [`lifetime`]: when the server ends a connection.
 //! - [`cors`]: cross-origin requests from web pages.
-//! - [`routes`]: the route table, with a file per resource.
+//! - [`routes`]: finds a request's [endpoint](crate::protocol::endpoints).
 //! - [`call`]: calls the service, and maps its responses and errors.
 //! - [`special`]: the few routes that are not a single call.
 //! - [`reads`]: those among them that combine or filter reads.
@@ -19,9 +19,7 @@
 //! - [`forecast`]: those for the traffic forecast.
 //! - [`ledger_log`]: those for checkpoints, tiles and receipts.
 //! - [`console`]: the web console's files.
-//! - [`openapi`]: the document generated from the route table.
-//! - [`error_codes`]: the errors that each operation can return.
-//! - [`input`], [`query`]: parse the path, query and body.
+//! - [`openapi`]: the document generated from the endpoints.
 //! - [`idempotency`]: the `Idempotency-Key` header.
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
 //! - [`upload`]: reads request bodies within their limits.
@@ -42,13 +40,11 @@ mod cluster;
 pub(super) mod console;
 mod corrections;
 mod cors;
-mod error_codes;
 mod forecast;
 mod founding;
 mod house;
 pub(crate) mod http3;
 mod idempotency;
-pub mod input;
 mod ledger_log;
 mod lifetime;
 mod logins;
@@ -57,13 +53,12 @@ pub(crate) mod metrics;
 pub(crate) mod openapi;
 mod payments;
 mod people;
-pub(super) mod query;
 mod reads;
 pub(super) mod reply;
 pub(crate) mod request_id;
 mod results;
 mod rights;
-pub mod routes;
+mod routes;
 pub mod server;
 mod sign_in;
 mod site;

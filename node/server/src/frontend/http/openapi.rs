@@ -1,68 +1,29 @@
-//! Generates the OpenAPI 3.1 document from the route table and the schemas of the JSON types.
+//! Generates the OpenAPI 3.1 document from the endpoints and the schemas of the JSON types.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use bytes::Bytes;
 use hyper::Method;
 use serde_json::value::{RawValue, to_raw_value};
-use utoipa::{
-    ToSchema,
-    openapi::{
-        ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, InfoBuilder, KnownFormat, LicenseBuilder, OpenApi,
-        OpenApiBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
-        extensions::ExtensionsBuilder,
-        path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
-        request_body::RequestBodyBuilder,
-        schema::{Object, ObjectBuilder, OneOfBuilder, Schema, SchemaType, Type},
-        security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
-    },
+use utoipa::openapi::{
+    ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, InfoBuilder, KnownFormat, LicenseBuilder, OpenApi,
+    OpenApiBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
+    extensions::ExtensionsBuilder,
+    path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn},
+    request_body::RequestBodyBuilder,
+    schema::{Object, ObjectBuilder, OneOfBuilder, Schema, SchemaType, Type},
+    security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
 };
 
-use super::{
-    error_codes,
-    input::ME,
-    query::{self, Kind},
-    request_id::{GIVEN_MAX, REQUEST_ID},
-    routes::{Access, Act, Answer, ROUTES, Route, Special},
-};
+use super::request_id::{GIVEN_MAX, REQUEST_ID};
 use crate::protocol::{
+    endpoints::{
+        Access, Act, Answer, ME, ROUTES, Route, Schemas, Special, admin,
+        query::{self, Kind},
+    },
     json::{ErrorBody, TrimmedBody, named, time::BOUND_FORMS},
-    rule_texts::{DISCOUNT, MINIMUM_STAKE, REFERENCE_SCOPE, REMOVAL, SELF_TRADE},
+    rule_texts::REFERENCE_SCOPE,
 };
-
-/// The named schemas that the document refers to.
-#[derive(Default)]
-pub struct Schemas(BTreeMap<String, RefOr<Schema>>);
-
-impl std::fmt::Debug for Schemas {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_set().entries(self.0.keys()).finish()
-    }
-}
-
-impl Schemas {
-    /// Adds a type with everything it refers to.
-    pub fn add<T: ToSchema>(&mut self) -> Ref {
-        let mut inner = Vec::new();
-        T::schemas(&mut inner);
-        self.0.extend(inner);
-        let name = T::name().into_owned();
-        self.0.insert(name.clone(), T::schema());
-        Ref::from_schema_name(name)
-    }
-
-    /// Whether the schema has required fields.
-    fn needs_fields(&self, named: &Ref) -> bool {
-        self.object(named).is_some_and(|object| !object.required.is_empty())
-    }
-
-    fn object(&self, named: &Ref) -> Option<&Object> {
-        match self.0.get(named.ref_location.rsplit('/').next()?)? {
-            RefOr::T(Schema::Object(object)) => Some(object),
-            _ => None,
-        }
-    }
-}
 
 const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), prices are decimal odds in \
     hundredths (350 is 3.50), times are milliseconds since the Unix epoch. Calls that move money take a `reference`: \
@@ -128,13 +89,14 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     if let Some(body) = route.body {
         let shape = body(schemas);
         // That body's reference is the withdrawal's, and not the call's.
-        if route.name != "dismiss_lost_withdrawal"
-            && schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference"))
+        if route.name != admin::DISMISS_LOST_WITHDRAWAL.description.name
+            && object(schemas, &shape).is_some_and(|body| body.properties.contains_key("reference"))
         {
             operation = operation.parameter(idempotency_key(schemas));
         }
         // No body counts as an empty object.
-        let needed = if schemas.needs_fields(&shape) { Required::True } else { Required::False };
+        let needs_fields = object(schemas, &shape).is_some_and(|body| !body.required.is_empty());
+        let needed = if needs_fields { Required::True } else { Required::False };
         let content = ContentBuilder::new().schema(Some(shape)).build();
         let body = RequestBodyBuilder::new().required(Some(needed)).content("application/json", content);
         operation = operation.request_body(Some(body.build()));
@@ -154,7 +116,7 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     operation = operation.response(status.to_string(), named(success));
     let content = ContentBuilder::new().schema(Some(error.clone())).build();
     let failure = |about: &str| ResponseBuilder::new().description(about).content("application/json", content.clone());
-    for (status, codes) in error_codes::of(route) {
+    for (status, codes) in route.error_codes() {
         let codes = Vec::from_iter(codes);
         let about = format!("Error codes: `{}`.", codes.join("`, `"));
         let response = if status == 503 && matches!(route.act, Act::Special(Special::Live | Special::Ready)) {
@@ -177,15 +139,16 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     }
 }
 
+/// The schema that `named` refers to, if it is an object's.
+fn object<'a>(schemas: &'a Schemas, named: &Ref) -> Option<&'a Object> {
+    match schemas.0.get(named.ref_location.rsplit('/').next()?)? {
+        RefOr::T(Schema::Object(object)) => Some(object),
+        _ => None,
+    }
+}
+
 fn description(route: &Route) -> Option<String> {
-    let mut paragraphs = match route.name {
-        "place" => vec![SELF_TRADE, MINIMUM_STAKE],
-        "replace" => vec![SELF_TRADE],
-        "create_market" => vec![MINIMUM_STAKE],
-        "remove_runner" => vec![REMOVAL],
-        "set_discount" => vec![DISCOUNT],
-        _ => Vec::new(),
-    };
+    let mut paragraphs = route.notes.to_vec();
     if route.access == Access::Operator {
         paragraphs.push("Needs the operator's token, or staff whose role allows it.");
     }

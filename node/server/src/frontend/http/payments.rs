@@ -4,13 +4,14 @@ use bytes::Bytes;
 use hyper::{HeaderMap, StatusCode};
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
-use super::{input::Input, reply::Reply, routes::PaymentRoute};
+use super::reply::Reply;
 use crate::{
     frontend::service::{
         Api,
         payments::{RECONCILE_DAYS, RECONCILE_DAYS_MAX, WebhookError},
     },
     protocol::{
+        endpoints::{Input, payments::PaymentRoute},
         json::{
             Empty,
             payments::{ClusterCurrency, LatestReconciliation, PaymentProviders, ReconcilePayments},

@@ -8,10 +8,11 @@ use stakehold_actors::{
     },
 };
 
-use super::{activity, call, input::Input, reply::Reply, routes::site::PersonRoute};
+use super::{activity, call, reply::Reply};
 use crate::{
     frontend::service::{Api, CallError, RequestContext},
     protocol::{
+        endpoints::{Input, site::PersonRoute},
         json::{
             Empty, all,
             logins::{Login, LoginSessions},

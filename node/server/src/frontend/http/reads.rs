@@ -11,15 +11,12 @@ use stakehold_actors::{
     },
 };
 
-use super::{
-    call::unexpected,
-    input::{Input, Query},
-    reply::Reply,
-};
+use super::{call::unexpected, reply::Reply};
 use crate::{
     frontend::service::{RequestContext, cached_books::CachedBook},
     protocol::{
         bounds,
+        endpoints::{Input, Query},
         json::{
             self, lenient,
             market_data::{BookDepth, Traded},

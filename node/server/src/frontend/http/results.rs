@@ -8,11 +8,12 @@ use stakehold_actors::{
     domain::types::{EventId, MarketId, MarketResult, Reference, Refusal, RunnerDefinition, RunnerId},
 };
 
-use super::{call, idempotency, input::Input, reply::Reply};
+use super::{call, idempotency, reply::Reply};
 use crate::{
     frontend::service::{CallError, RequestContext},
     protocol::{
         bounds,
+        endpoints::{Answer, Input},
         json::{
             self,
             markets::{self, Named, OTHER_MARKETS_MAX, RemoveRunner, Settle},
@@ -84,7 +85,7 @@ impl Call<'_, '_> {
     }
 
     async fn call(&mut self, request: Request) -> Result<Reply, Problem> {
-        call::reply(self.context, super::routes::Answer::Text(""), request, false, self.request_id).await
+        call::reply(self.context, Answer::Text(""), request, false, self.request_id).await
     }
 
     /// A market that refuses, or waits for approval, stays suspended and is named in the answer.

@@ -5,8 +5,12 @@ use stakehold_actors::{
     domain::types::{Role, Roles},
 };
 
-use super::routes::{Access, Act, LogRoute, MemberRoute, PaymentRoute, Route, Special};
-use crate::frontend::service::{CallError, RequestContext};
+use crate::{
+    frontend::service::{CallError, RequestContext},
+    protocol::endpoints::{
+        Access, Act, Route, Special, ledger_log::LogRoute, members::MemberRoute, payments::PaymentRoute,
+    },
+};
 
 pub(super) fn check(route: &Route, context: &RequestContext<'_>) -> Result<(), CallError> {
     if route.access == Access::Operator && matches!(context.principal(), Principal::Account(_)) {

@@ -5,17 +5,14 @@ use std::net::IpAddr;
 use serde_json::Value;
 use stakehold_actors::{api::Principal, domain::customers::login::Holder};
 
-use super::{
-    input::Input,
-    reply::{Reply, authenticated},
-    routes::SignInRoute,
-};
+use super::reply::{Reply, authenticated};
 use crate::{
     frontend::service::{
         Api, CallError, RequestContext,
         login::{Attempt, Code, SecondFactor, Step},
     },
     protocol::{
+        endpoints::{Input, sign_in::SignInRoute},
         json::{
             Empty,
             sign_in::{LogIn, LoginStep, Me, PresentFactor, RedeemCode, Redeemed},

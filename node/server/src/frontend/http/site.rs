@@ -9,11 +9,12 @@ use stakehold_actors::domain::{
 };
 use unicode_normalization::UnicodeNormalization;
 
-use super::{console::File, input::Input, reply::Reply, routes::site::SiteRoute, special::Client};
+use super::{console::File, reply::Reply, special::Client};
 use crate::{
     config::site::Registration,
     frontend::service::{Api, CallError, login::LoginError, mail::DevOutbox, public_markets::PAGE_ROWS},
     protocol::{
+        endpoints::{Input, site::SiteRoute},
         json::{
             Empty, browse,
             site::{AskForRecovery, ConfirmRegistration, Letters, Register, Registered, RegistrationRules, Site},

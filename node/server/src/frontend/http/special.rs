@@ -9,19 +9,17 @@ use stakehold_actors::{
 };
 
 use super::{
-    admin, backup, call, cases, cluster, corrections, forecast, founding, house, idempotency,
-    input::Input,
-    ledger_log, logins, members, metrics, openapi, payments, people, reads,
+    admin, backup, call, cases, cluster, corrections, forecast, founding, house, idempotency, ledger_log, logins,
+    members, metrics, openapi, payments, people, reads,
     reply::{Reply, authenticated},
-    results,
-    routes::{Answer, Special},
-    sign_in, site,
+    results, sign_in, site,
     streams::StreamRequest,
 };
 use crate::{
     frontend::service::{Api, CallError, RequestContext, dev::NodeCommand, login::registration::ACCOUNTS, settings},
     protocol::{
         bounds, cell_name,
+        endpoints::{Answer, Input, Special},
         json::{Empty, accounts, cluster::LedCells, markets, stats::Stats, streams::StreamTicket},
         problem::Problem,
     },

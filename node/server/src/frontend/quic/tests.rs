@@ -1,11 +1,11 @@
 //! Frame-level tests of the QUIC front end over loopback.
 
-use std::{net::SocketAddr, sync::atomic::Ordering};
+use std::net::SocketAddr;
 
 use quinn::crypto::rustls::QuicServerConfig;
 use stakehold_actors::{
     api::{MarketDelta, Response},
-    domain::types::{AccountId, MarketId, MarketStatus, Minor, Reference, Refusal},
+    domain::types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Reference, Refusal},
 };
 use stakehold_raft::NodeId;
 
@@ -13,8 +13,12 @@ use super::*;
 use crate::{
     client::tls,
     frontend::{
-        fake::{ADA, ADA_TOKEN, Fake, Lease, MARKET, OPERATOR_TOKEN, account_view, served::Served},
         service::{backend::Backend as _, limits::Limits},
+        testing::{
+            ADA, ADA_TOKEN, Lease, MARKET, OPERATOR_TOKEN, START_MS, Tap,
+            samples::{account_view, order_view},
+            served::Served,
+        },
     },
     identity::{
         ClusterId,
@@ -22,8 +26,6 @@ use crate::{
     },
     protocol::frames::{self, ALPN},
 };
-
-const NOW: u64 = 1_700_000_000_000;
 
 /// A QUIC and an HTTP front end that share one service.
 pub(crate) struct Bridged {
@@ -41,8 +43,8 @@ impl Drop for Bridged {
 }
 
 impl Bridged {
-    pub(crate) fn fake(&self) -> &Fake {
-        &self.served.fake
+    pub(crate) fn tap(&self) -> &Tap {
+        &self.served.tap
     }
 
     /// A TLS configuration for HTTPS with the same certificate.
@@ -57,9 +59,9 @@ impl Bridged {
 }
 
 pub(crate) async fn bridged(limits: Limits) -> Bridged {
-    let served = crate::frontend::fake::served::served_with(limits).await;
-    let ca = Authority::create(ClusterId(1), NOW).unwrap();
-    let issued = ca.issue(NodeId(1), &[], NOW).unwrap();
+    let served = crate::frontend::testing::served::served_with(limits).await;
+    let ca = Authority::create(ClusterId(1), START_MS).unwrap();
+    let issued = ca.issue(NodeId(1), &[], START_MS).unwrap();
     let own =
         Credentials::from_pem(ca.cert_pem.as_bytes(), issued.cert_pem.as_bytes(), issued.key_pem.as_bytes()).unwrap();
     let mut tls = rustls::ServerConfig::builder_with_provider(pki::provider())
@@ -156,19 +158,19 @@ async fn calls_are_answered_out_of_order_and_by_id() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     assert_eq!(raw.read().await, FromServer::Welcome { principal: Principal::Account(ADA) });
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     raw.write(&[get(1, 7)]).await;
-    while bridged.fake().asked() == 0 {
+    while bridged.tap().asked() == 0 {
         tokio::task::yield_now().await;
     }
     raw.write(&[get(2, 8), get(3, 8)]).await;
     for id in [2, 3] {
         assert_eq!(raw.read().await, FromServer::Answer { id, outcome: Err(ApiError::Forbidden) });
     }
-    bridged.fake().hold(false);
+    bridged.tap().hold(false);
     let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.read().await else { panic!() };
     assert_eq!(view.account, ADA);
-    assert_eq!(bridged.fake().asked(), 1, "forbidden calls never reach the backend");
+    assert_eq!(bridged.tap().asked(), 1, "forbidden calls never reach the backend");
 }
 
 #[tokio::test]
@@ -193,7 +195,7 @@ async fn a_protocol_violation_closes_the_connection() {
     raw.send.write_all(&u32::MAX.to_le_bytes()).await.unwrap();
     let quinn::ConnectionError::ApplicationClosed(close) = raw.connection.closed().await else { panic!() };
     assert!(close.reason.starts_with(b"A frame of"), "{close:?}");
-    assert_eq!(bridged.fake().asked(), 0);
+    assert_eq!(bridged.tap().asked(), 0);
 }
 
 #[tokio::test]
@@ -207,18 +209,18 @@ async fn request_bounds_are_enforced() {
         let FromServer::Answer { outcome: Err(ApiError::Invalid(message)), .. } = raw.read().await else { panic!() };
         assert!(message.starts_with(sentence), "{message}");
     }
-    assert_eq!(bridged.fake().asked(), 0);
+    assert_eq!(bridged.tap().asked(), 0);
 }
 
 #[tokio::test]
 async fn calls_over_the_connection_limit_get_busy() {
     let bridged = bridged(Limits { per_connection_max: 2, ..Limits::default() }).await;
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
     raw.read().await;
     raw.write(&[get(1, 7), get(2, 7), get(3, 7)]).await;
     let FromServer::Answer { id: 3, outcome: Err(ApiError::Busy { .. }) } = raw.read().await else { panic!() };
-    bridged.fake().hold(false);
+    bridged.tap().hold(false);
     let mut ids = Vec::new();
     for _ in 0..2 {
         let FromServer::Answer { id, outcome: Ok(_) } = raw.read().await else { panic!() };
@@ -231,7 +233,7 @@ async fn calls_over_the_connection_limit_get_busy() {
 #[tokio::test]
 async fn feeds_need_no_call_slot() {
     let bridged = bridged(Limits { per_connection_max: 1, ..Limits::default() }).await;
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
     raw.write(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
@@ -244,11 +246,11 @@ async fn a_long_answer_arrives_and_one_that_is_too_long_fails_alone() {
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
     let long = |bytes| Ok(Response::Account(account_view(ADA, "x".repeat(bytes))));
-    bridged.fake().answer_next(long(2 * frames::FRAME_MAX));
+    bridged.tap().answer_next(long(2 * frames::FRAME_MAX));
     raw.write(&[get(1, 7)]).await;
     let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.read().await else { panic!() };
     assert_eq!(view.name.len(), 2 * frames::FRAME_MAX);
-    bridged.fake().answer_next(long(frames::ANSWERS_MAX));
+    bridged.tap().answer_next(long(frames::ANSWERS_MAX));
     raw.write(&[get(2, 7)]).await;
     let FromServer::Answer { id: 2, outcome: Err(ApiError::Invalid(message)) } = raw.read().await else { panic!() };
     assert!(message.contains("ask for less"), "{message}");
@@ -261,12 +263,12 @@ async fn revocation_applies_to_open_connections() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
-    bridged.fake().revoke_tokens(Principal::Account(ADA), None).await.unwrap();
+    bridged.tap().revoke_tokens(Principal::Account(ADA), None).await.unwrap();
     raw.write(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
     let ended = ApiError::Invalid("This token has ended; ask the operator for another one.".into());
     assert_eq!(raw.read().await, FromServer::Answer { id: 1, outcome: Err(ended.clone()) });
     assert_eq!(raw.read().await, FromServer::Ended { id: 2, error: ended });
-    assert_eq!(bridged.fake().asked(), 0);
+    assert_eq!(bridged.tap().asked(), 0);
 }
 
 #[tokio::test]
@@ -274,7 +276,7 @@ async fn a_lost_lease_allows_cancels_but_not_withdrawals_or_new_tokens() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
     raw.read().await;
-    *bridged.fake().lease.lock().unwrap() = Lease::Lost;
+    *bridged.tap().lease.lock().unwrap() = Lease::Lost;
     let request = Request::Withdraw { account: ADA, amount: Minor(1), reference: Reference::new("w").unwrap() };
     raw.write(&[FromClient::Call { id: 1, request }]).await;
     assert_eq!(raw.read().await, FromServer::Answer { id: 1, outcome: Err(ApiError::Unavailable) });
@@ -282,13 +284,13 @@ async fn a_lost_lease_allows_cancels_but_not_withdrawals_or_new_tokens() {
     assert_eq!(raw.read().await, FromServer::Token { id: 2, outcome: Err(ApiError::Unavailable) });
     raw.write(&[FromClient::Call { id: 3, request: Request::CancelAll { account: ADA, market: None } }]).await;
     assert!(matches!(raw.read().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
-    assert_eq!(bridged.fake().asked(), 1);
+    assert_eq!(bridged.tap().asked(), 1);
 }
 
 #[tokio::test]
 async fn a_stalled_reader_holds_no_in_flight_slots() {
     let bridged = bridged(Limits::default()).await;
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     let mut stalled = Raw::connect_with(&bridged, 1 << 10).await;
     stalled.write(&[FromClient::Hello { token: OPERATOR_TOKEN.into() }]).await;
     let name = "x".repeat(100);
@@ -300,11 +302,11 @@ async fn a_stalled_reader_holds_no_in_flight_slots() {
         })
         .collect();
     stalled.write(&calls).await;
-    while bridged.fake().asked() < calls.len() {
+    while bridged.tap().asked() < calls.len() {
         tokio::task::yield_now().await;
     }
     assert_eq!(bridged.served.api.in_flight.now(), calls.len());
-    bridged.fake().hold(false);
+    bridged.tap().hold(false);
     while bridged.served.api.in_flight.now() > 0 {
         tokio::task::yield_now().await;
     }
@@ -329,6 +331,7 @@ async fn an_oversized_hello_closes_the_connection() {
 #[tokio::test]
 async fn a_feed_can_be_opened_restarted_and_closed() {
     let bridged = bridged(Limits::default()).await;
+    let feed = bridged.tap().scripted_feed();
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
     let unknown = FromClient::Follow { id: 4, market: MarketId(5) };
@@ -351,7 +354,7 @@ async fn a_feed_can_be_opened_restarted_and_closed() {
         levels: Default::default(),
         trades: Default::default(),
     };
-    bridged.fake().push(delta(11));
+    feed.push(delta(11));
     assert_eq!(raw.read().await, FromServer::Delta { id: 3, delta: delta(11) });
     raw.write(&[FromClient::Follow { id: 3, market: MARKET }]).await;
     assert!(matches!(raw.read().await, FromServer::Image { id: 3, book } if book.sequence == 11));
@@ -376,11 +379,11 @@ async fn a_drain_does_not_wait_for_unauthenticated_connections() {
 #[tokio::test]
 async fn a_drain_finishes_calls_in_flight_and_rejects_new_ones() {
     let bridged = bridged(Limits::default()).await;
-    bridged.fake().hold(true);
+    bridged.tap().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
     raw.write(&[get(1, 7)]).await;
-    while bridged.fake().asked() == 0 {
+    while bridged.tap().asked() == 0 {
         tokio::task::yield_now().await;
     }
     raw.write(&[FromClient::Follow { id: 2, market: MARKET }]).await;
@@ -390,11 +393,10 @@ async fn a_drain_finishes_calls_in_flight_and_rejects_new_ones() {
     raw.write(&[get(3, 7), FromClient::Follow { id: 4, market: MARKET }]).await;
     assert_eq!(raw.read().await, FromServer::Answer { id: 3, outcome: Err(ApiError::Unavailable) });
     assert_eq!(raw.read().await, FromServer::Ended { id: 4, error: ApiError::Unavailable });
-    bridged.fake().hold(false);
+    bridged.tap().hold(false);
     assert!(matches!(raw.read().await, FromServer::Answer { id: 1, outcome: Ok(_) }));
     assert!(raw.recv.read_chunk(READ_MAX, true).await.unwrap().is_none());
     assert_eq!(bridged.served.api.in_flight.now(), 0);
-    assert!(bridged.fake().ready.load(Ordering::Relaxed));
 }
 
 #[tokio::test]
@@ -417,10 +419,11 @@ async fn an_accounts_feeds_are_counted_over_all_its_connections() {
 #[tokio::test]
 async fn all_of_an_accounts_orders_are_fetched_by_the_page() {
     let bridged = bridged(Limits::default()).await;
-    bridged.fake().answer_next(Ok(Response::Orders(vec![crate::frontend::fake::order_view(); 1_000])));
+    let older = OrderView { order: OrderId(1), ..order_view() };
+    bridged.tap().answer_next(Ok(Response::Orders(vec![older; 1_000])));
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.read().await;
     raw.write(&[FromClient::Call { id: 1, request: Request::ListOrders { account: ADA, market: Some(MARKET) } }]).await;
     let FromServer::Answer { outcome: Ok(Response::Orders(orders)), .. } = raw.read().await else { panic!() };
-    assert_eq!((orders.len(), bridged.fake().asked()), (1_001, 2));
+    assert_eq!((orders.len(), bridged.tap().asked()), (1_001, 2));
 }

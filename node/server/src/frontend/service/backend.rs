@@ -1,5 +1,5 @@
 //! The front ends' interface to the node: calls, feeds, tokens, health and metrics. The gateway implements it, and
-//! tests use a fake.
+//! tests wrap that.
 
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@ use stakehold_actors::{
     domain::{
         acts::{Deed, validate_reason},
         containers::paging::ROWS_MAX,
-        customers::{keys::Scope, login::Holder},
+        customers::keys::Scope,
         listing::catalogue::MarketRow,
         types::{AccountId, MarketId, Roles},
     },

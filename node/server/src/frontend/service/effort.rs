@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
 use stakehold_actors::{
-    api::{ApiError, Details, Principal, Request, Response, RoutingKey},
+    api::{ApiError, Credit, Details, Principal, Request, Response, RoutingKey},
     domain::types::AccountId,
 };
 
@@ -63,76 +63,13 @@ impl Efforts {
     /// The account to charge and the kind of effort, if the call runs on credit.
     pub fn of(&self, who: Principal, request: &Request) -> Option<(AccountId, &Effort)> {
         let Principal::Account(account) = who else { return None };
-        match request {
-            Request::ListMarkets
-            | Request::ListOrders { .. }
-            | Request::PageOrders { .. }
-            | Request::ListEvents { .. }
-            | Request::FindMarkets { .. }
-            | Request::Browse(_)
-            | Request::MarketOrders { .. }
-            | Request::ClearedMarkets { .. } => Some((account, &self.lists)),
-            Request::PriceHistory { .. } | Request::Trades { .. } | Request::Depth { traded: true, .. } => {
-                Some((account, &self.market_data))
-            }
-            Request::Statement { .. } => Some((account, &self.statements)),
-            Request::CancelAll { market: None, .. } => Some((account, &self.cancels)),
-            Request::CancelAll { market: Some(_), .. }
-            | Request::CreateAccount { .. }
-            | Request::GetAccount { .. }
-            | Request::ListAccounts { .. }
-            | Request::Deposit { .. }
-            | Request::Withdraw { .. }
-            | Request::Payment(_)
-            | Request::SetAccountCap { .. }
-            | Request::SetAccountDiscount { .. }
-            | Request::Heartbeat { .. }
-            | Request::CreateMarket { .. }
-            | Request::CreateMarketWith { .. }
-            | Request::GetMarket { .. }
-            | Request::Book { .. }
-            | Request::OpenMarket { .. }
-            | Request::SuspendMarket { .. }
-            | Request::TurnInPlay { .. }
-            | Request::Settle { .. }
-            | Request::Resettle { .. }
-            | Request::RemoveRunner { .. }
-            | Request::Finalise { .. }
-            | Request::Place { .. }
-            | Request::Replace { .. }
-            | Request::Cancel { .. }
-            | Request::SetPersistence { .. }
-            | Request::PutEvent { .. }
-            | Request::GetEvent { .. }
-            | Request::UpdateMarket { .. }
-            | Request::GetMarketState { .. }
-            | Request::PlaceWith { .. }
-            | Request::ReplaceWith { .. }
-            | Request::GetOrder { .. }
-            | Request::GetCleared { .. }
-            | Request::Position { .. }
-            | Request::Depth { traded: false, .. }
-            | Request::PlaceBatch(_)
-            | Request::CashOut(_)
-            | Request::QuoteCashOut { .. }
-            | Request::ReplaceAll { .. }
-            | Request::Amend(_)
-            | Request::GetFunds { .. }
-            | Request::AwaitCredits { .. }
-            | Request::Reconcile { .. }
-            | Request::RenewHeartbeat { .. }
-            | Request::StartingPrices { .. }
-            | Request::GetDelayRules { .. }
-            | Request::GetMatch { .. }
-            | Request::Match(_)
-            | Request::ConfirmedMatch(_)
-            | Request::SetDelayRules { .. }
-            | Request::GetProtection { .. }
-            | Request::Protect { .. }
-            | Request::Sportsbook(_)
-            | Request::Status
-            | Request::Audit => None,
-        }
+        let effort = match request.spec().credit? {
+            Credit::Lists => &self.lists,
+            Credit::Cancels => &self.cancels,
+            Credit::MarketData => &self.market_data,
+            Credit::Statements => &self.statements,
+        };
+        Some((account, effort))
     }
 }
 

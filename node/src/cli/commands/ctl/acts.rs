@@ -1,7 +1,5 @@
 //! `ctl acts`, and the words for actors and deeds.
 
-use std::fmt::Write as _;
-
 use std::collections::BTreeMap;
 
 use clap::Args;
@@ -10,9 +8,9 @@ use stakehold_actors::domain::types::{AccountId, MarketId, Minor};
 use super::{Output, Session, parse, show, staff};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        acts::{self, ActActor, ActStatus, Acts, Deed},
-        staff::{ServiceKeys, StaffList},
+    protocol::{
+        endpoints,
+        json::acts::{self, ActActor, ActStatus, Deed},
     },
 };
 
@@ -44,18 +42,13 @@ fn cursor(text: &str) -> Result<String, &'static str> {
 }
 
 pub async fn run(session: &Session<'_>, args: ActsArgs) -> Result<Output, ClientError> {
-    let mut path = format!("/v1/acts?limit={}", args.limit);
     let staff = match &args.staff {
-        Some(given) => Some(staff::number(session, given).await?.to_string()),
+        Some(given) => Some(staff::number(session, given).await?.0),
         None => None,
     };
-    let (account, market) = (args.account.map(|id| id.to_string()), args.market.map(|id| id.to_string()));
-    for (name, value) in
-        show::known([("staff", staff), ("account", account), ("market", market), ("cursor", args.cursor)])
-    {
-        let _ = write!(path, "&{name}={value}");
-    }
-    let (found, names): (Acts, _) = (session.client.get(&path).await?, Names::read(session).await);
+    let request = endpoints::admin::ACTS.query("limit", args.limit).each("staff", staff).each("cursor", args.cursor);
+    let found = session.client.send(request.each("account", args.account).each("market", args.market)).await?;
+    let names = Names::read(session).await;
     let mut table = show::table(&["Time", "By", "What", "Status", "Decided by", "Reason"], &[]);
     for act in &found.acts {
         table.add_row([
@@ -76,8 +69,8 @@ pub(super) struct Names(BTreeMap<u64, String>);
 
 impl Names {
     pub async fn read(session: &Session<'_>) -> Self {
-        let people = session.client.get::<StaffList>("/v1/staff").await.into_iter().flat_map(|list| list.staff);
-        let keys = session.client.get::<ServiceKeys>("/v1/service-keys").await.into_iter().flat_map(|list| list.keys);
+        let people = session.client.send(endpoints::admin::STAFF).await.into_iter().flat_map(|list| list.staff);
+        let keys = session.client.send(endpoints::admin::SERVICE_KEYS).await.into_iter().flat_map(|list| list.keys);
         let keys = keys.map(|key| (key.key, format!("{}key {}", if key.revoked { "REVOKED " } else { "" }, key.name)));
         Self(people.map(|person| (person.staff, person.user)).chain(keys).collect())
     }

@@ -1,7 +1,6 @@
 //! `ctl policy` and `ctl approvals`.
 
 use clap::Subcommand;
-use hyper::Method;
 use stakehold_actors::domain::types::Minor;
 
 use super::{
@@ -11,10 +10,13 @@ use super::{
 };
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        acts::{ActStatus, Approval, Approvals, ApproveAll, ApprovedAll},
-        staff::Policy,
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            acts::{ActStatus, Approval, ApproveAll},
+            staff::Policy,
+        },
     },
 };
 
@@ -72,7 +74,7 @@ pub enum ApprovalsCommand {
 }
 
 pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result<Output, ClientError> {
-    let mut policy: Policy = session.client.get("/v1/policy").await?;
+    let mut policy = session.client.send(endpoints::admin::POLICY).await?;
     if let PolicyCommand::Set { four_eyes, payment_threshold, market_threshold, rest_s } = command {
         let change = Policy {
             four_eyes: four_eyes.map_or(policy.four_eyes, |mode| mode == FourEyes::On),
@@ -81,7 +83,7 @@ pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result
             market_threshold: market_threshold.unwrap_or(policy.market_threshold),
             rest_s,
         };
-        let Empty {} = session.writer().json(Method::PUT, "/v1/policy", Some(&change)).await?;
+        let Empty {} = session.writer().send(endpoints::admin::SET_POLICY.with(&change)).await?;
         let four_eyes_for_staff = change.four_eyes_for_staff.or(policy.four_eyes_for_staff);
         policy = Policy { four_eyes_for_staff, rest_s: rest_s.or(policy.rest_s), ..change };
     }
@@ -100,21 +102,20 @@ pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result
 }
 
 pub async fn run(session: &Session<'_>, command: ApprovalsCommand) -> Result<Output, ClientError> {
-    let path = match command {
+    let request = match command {
         ApprovalsCommand::List { decided } => return list(session, decided).await,
         ApprovalsCommand::Approve { approvals } if let [approval] = approvals[..] => {
-            format!("/v1/approvals/{approval}/approve")
+            endpoints::admin::APPROVE.at(approval)
         }
         ApprovalsCommand::Approve { approvals } => return approve_all(session, approvals).await,
-        ApprovalsCommand::Reject { approval } => format!("/v1/approvals/{approval}/reject"),
+        ApprovalsCommand::Reject { approval } => endpoints::admin::REJECT.at(approval),
     };
-    let decided: Approval = session.writer().json(Method::POST, &path, Some(Empty {})).await?;
+    let decided = session.writer().send(request.with(&Empty {})).await?;
     Ok(Output { failed: decided.status == ActStatus::Refused, ..Output::with_body(outcome(&decided), &decided) })
 }
 
 async fn approve_all(session: &Session<'_>, approvals: Vec<u64>) -> Result<Output, ClientError> {
-    let done: ApprovedAll =
-        session.writer().json(Method::POST, "/v1/approvals/approve", Some(ApproveAll { approvals })).await?;
+    let done = session.writer().send(endpoints::admin::APPROVE_ALL.with(&ApproveAll { approvals })).await?;
     let decided = done.approvals.iter().map(|decided| format!("{}, {}", decided.approval, outcome(decided)));
     let text =
         Vec::from_iter(decided.chain(done.failed.iter().map(|row| format!("{}: {}", row.approval, row.message))));
@@ -132,7 +133,8 @@ fn describe(approval: &Approval) -> String {
 }
 
 async fn list(session: &Session<'_>, decided: bool) -> Result<Output, ClientError> {
-    let found: Approvals = session.client.get(&format!("/v1/approvals?limit=1000&decided={decided}")).await?;
+    let found =
+        session.client.send(endpoints::admin::APPROVALS.query("limit", 1_000).query("decided", decided)).await?;
     let names = Names::read(session).await;
     let mut table = show::table(&["Approval", "By", "What", "Reason", "Needs", "Status"], &["Approval"]);
     for approval in &found.approvals {

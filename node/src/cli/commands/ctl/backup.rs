@@ -1,22 +1,16 @@
 //! `ctl cluster resume` and `ctl cluster forget-backup`, and their lines in `ctl cluster status`.
 
-use bytes::Bytes;
-use hyper::Method;
-
 use super::{Output, Session, show};
 use crate::{
-    client::{ClientError, rest},
-    protocol::json::{
-        self, Empty,
-        backup::{Resume, Resumed},
-        cluster::Status,
+    client::ClientError,
+    protocol::{
+        endpoints,
+        json::{Empty, backup::Resume, cluster::Status},
     },
 };
 
 pub(super) async fn resume(session: &Session<'_>, stopped: String, force: bool) -> Result<Output, ClientError> {
-    let body = json::bytes(&Resume { stopped, force });
-    let resumed: Resumed =
-        rest::read(&session.writer().exchange(Method::POST, "/v1/cluster/resume", body.into()).await?)?;
+    let resumed = session.writer().send(endpoints::backup::RESUME.with(&Resume { stopped, force })).await?;
     let text = if resumed.was_held {
         "Withdrawals and settlement are resumed. Markets stay suspended until you open or settle them."
     } else {
@@ -26,7 +20,7 @@ pub(super) async fn resume(session: &Session<'_>, stopped: String, force: bool) 
 }
 
 pub(super) async fn forget(session: &Session<'_>) -> Result<Output, ClientError> {
-    session.writer().exchange(Method::DELETE, "/v1/cluster/backup", Bytes::new()).await?;
+    session.writer().send(endpoints::backup::FORGET).await?;
     Ok(Output::with_body("The last restorable point is forgotten. The backup itself is unchanged.".into(), &Empty {}))
 }
 

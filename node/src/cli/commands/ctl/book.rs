@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use clap::Args;
-use hyper::Method;
 use stakehold_actors::{
     api::{MarketView, Request},
     domain::types::{MarketId, Minor},
@@ -13,8 +11,8 @@ use tokio::time::timeout;
 
 use super::{Output, Session, markets::view, parse, show};
 use crate::{
-    client::{ClientError, rest},
-    protocol::json::market_data::BookDepth,
+    client::ClientError,
+    protocol::{endpoints, json::market_data::BookDepth},
 };
 
 /// Names come from the market's leader. A cached book is shown without them if the leader is slow or down.
@@ -43,14 +41,12 @@ pub async fn run(session: &Session<'_>, args: BookArgs) -> Result<Output, Client
         true => timeout(NAMES_TIMEOUT, view).await.ok().and_then(Result::ok),
         false => Some(view.await?),
     };
-    let parameters = [
-        with_virtual.then(|| "virtual=true".into()),
-        depth.map(|depth| format!("depth={}", depth.max(1))),
-        cached.then(|| "cached=true".into()),
-    ];
-    let query = parameters.into_iter().flatten().collect::<Vec<String>>().join("&");
-    let path = format!("/v1/markets/{market}/book{}{query}", if query.is_empty() { "" } else { "?" });
-    let mut book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
+    let request = endpoints::markets::BOOK
+        .at(market)
+        .each("virtual", with_virtual.then_some(true))
+        .each("depth", depth.map(|depth| depth.max(1)))
+        .each("cached", cached.then_some(true));
+    let mut book = session.client.send(request).await?;
     book.truncate(depth.unwrap_or(usize::MAX));
     Ok(Output::with_body(table(view.as_ref(), &book, depth.unwrap_or(3)), &book))
 }

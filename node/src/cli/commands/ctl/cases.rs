@@ -1,9 +1,6 @@
 //! `ctl cases`.
 
-use std::fmt::Write as _;
-
 use clap::{Args, Subcommand};
-use hyper::Method;
 use stakehold_actors::domain::{customers::cases::CaseStatus, types::AccountId};
 
 use super::{
@@ -13,10 +10,13 @@ use super::{
 };
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        cases::{self, Case, Cases},
-        lenient,
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            cases::{self, Case, Cases},
+            lenient,
+        },
     },
 };
 
@@ -61,23 +61,18 @@ fn cursor(text: &str) -> Result<String, &'static str> {
 }
 
 pub async fn run(session: &Session<'_>, command: CasesCommand) -> Result<Output, ClientError> {
-    let review = async |of: Number, verb: &str| {
-        session.writer().json(Method::POST, &format!("/v1/cases/{}/{verb}", of.case), Some(Empty {})).await
-    };
-    let case: Case = match command {
+    let case = match command {
         CasesCommand::List { status, account, limit, cursor } => {
-            let mut path = format!("/v1/cases?limit={limit}");
-            let account = account.map(|account| account.to_string());
-            for (name, value) in
-                show::known([("status", status.map(show::word)), ("account", account), ("cursor", cursor)])
-            {
-                let _ = write!(path, "&{name}={value}");
-            }
-            return Ok(list(&session.client.get(&path).await?));
+            let request = endpoints::cases::LIST.query("limit", limit).each("status", status.map(show::word));
+            return Ok(list(&session.client.send(request.each("account", account).each("cursor", cursor)).await?));
         }
-        CasesCommand::Show(of) => session.client.get(&format!("/v1/cases/{}", of.case)).await?,
-        CasesCommand::Confirm(of) => review(of, "confirm").await?,
-        CasesCommand::Dismiss(of) => review(of, "dismiss").await?,
+        CasesCommand::Show(of) => session.client.send(endpoints::cases::SHOW.at(of.case)).await?,
+        CasesCommand::Confirm(of) => {
+            session.writer().send(endpoints::cases::CONFIRM.at(of.case).with(&Empty {})).await?
+        }
+        CasesCommand::Dismiss(of) => {
+            session.writer().send(endpoints::cases::DISMISS.at(of.case).with(&Empty {})).await?
+        }
     };
     Ok(Output::with_body(describe(&case, &Names::read(session).await), &case))
 }

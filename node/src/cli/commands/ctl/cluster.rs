@@ -18,9 +18,12 @@ use crate::{
         ClientError,
         target::{TOKEN_VARIABLE, renew_token},
     },
-    protocol::json::{
-        accounts::OperatorToken,
-        cluster::{Audit, Cell as CellStatus, Outbox, Status, WorstCase, debt_warning},
+    protocol::{
+        endpoints,
+        json::{
+            accounts::OperatorToken,
+            cluster::{Audit, Cell as CellStatus, Outbox, Status, WorstCase, debt_warning},
+        },
     },
 };
 
@@ -84,8 +87,8 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
         ClusterCommand::Settings => super::settings::run(session).await,
         ClusterCommand::Token { only } => token(session, only).await,
         ClusterCommand::Stats { seconds } => super::stats::run(session, seconds).await,
-        ClusterCommand::StopNode { node } => dev_nodes::run(session, node, "stop").await,
-        ClusterCommand::StartNode { node } => dev_nodes::run(session, node, "start").await,
+        ClusterCommand::StopNode { node } => dev_nodes::run(session, node, endpoints::dev::STOP).await,
+        ClusterCommand::StartNode { node } => dev_nodes::run(session, node, endpoints::dev::START).await,
         ClusterCommand::Set(args) => args.run(session).await,
         ClusterCommand::Moves(args) => args.run(session).await,
         ClusterCommand::Resume { stopped, force } => backup::resume(session, stopped, force).await,
@@ -129,7 +132,7 @@ async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
 }
 
 pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -> Result<Output, ClientError> {
-    let audit: Audit = session.client.get("/v1/audit").await?;
+    let audit = session.client.send(endpoints::cluster::AUDIT).await?;
     let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
     Ok(Output { failed, ..Output::with_body(audit_text(&audit), &audit) })
 }

@@ -1,16 +1,14 @@
 //! `ctl corrections`.
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId};
 
 use super::{Output, Session, acts::INCOMPLETE, parse, show};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        acts::Approvals,
-        corrections::{Correction, CorrectionPreview, Corrections, Fix},
+    protocol::{
+        endpoints,
+        json::corrections::{Correction, CorrectionPreview, Corrections, Fix},
     },
 };
 
@@ -142,7 +140,7 @@ pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output,
     use CorrectionsCommand as C;
     let CorrectionsArgs { command, mut dry_run, note, reference } = args;
     let fix = match command {
-        C::List => return Ok(list(&session.client.get("/v1/corrections").await?)),
+        C::List => return Ok(list(&session.client.send(endpoints::corrections::LIST).await?)),
         C::VoidBets { market, order, account, from, to } => {
             let (orders, account) = (order.iter().map(|order| order.0).collect(), account.map(|account| account.0));
             Fix::VoidBets { market: market.0, orders, account, from, to }
@@ -159,7 +157,7 @@ pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output,
         C::WriteOff { account, market } => Fix::WriteOff { account: account.0, market: market.0 },
         C::Preview { approval } => {
             dry_run = true;
-            let waiting: Approvals = session.client.get("/v1/approvals?limit=1000").await?;
+            let waiting = session.client.send(endpoints::admin::APPROVALS.query("limit", 1_000)).await?;
             let found = waiting.approvals.into_iter().find(|row| row.approval == approval);
             let missing = || ClientError::Setup(format!("No correction waits as proposal {approval}."));
             found.and_then(|row| row.correction).ok_or_else(missing)?.fix
@@ -172,10 +170,10 @@ pub async fn run(session: &Session<'_>, args: CorrectionsArgs) -> Result<Output,
     };
     let body = Correction { fix, note, reference: Some(session.reference(reference)) };
     if dry_run {
-        let preview = session.client.json(Method::POST, "/v1/correction-previews", Some(body)).await?;
+        let preview = session.client.send(endpoints::corrections::PREVIEW.with(&body)).await?;
         return Ok(Output::with_body(describe(&preview) + caveat, &preview));
     }
-    let done: Empty = session.writer().json(Method::POST, "/v1/corrections", Some(body)).await?;
+    let done = session.writer().send(endpoints::corrections::MAKE.with(&body)).await?;
     Ok(Output::with_body("Corrected. `stakehold ctl corrections list` shows any debt that holds gains.".into(), &done))
 }
 

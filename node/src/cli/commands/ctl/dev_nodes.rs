@@ -1,12 +1,12 @@
 //! `ctl cluster stop-node` and `start-node`.
 
-use bytes::Bytes;
-use hyper::Method;
-
 use super::{Output, Session, show};
 use crate::{
-    client::{ClientError, HttpClient, rest},
-    protocol::json::dev::DevNodes,
+    client::{ClientError, HttpClient},
+    protocol::{
+        endpoints::{Endpoint, NoBody},
+        json::dev::DevNodes,
+    },
 };
 
 /// Parses `2` or `n2`.
@@ -16,15 +16,18 @@ pub(super) fn number(text: &str) -> Result<u16, String> {
 }
 
 /// Tries each known node, because the usual one may be stopped. Both actions are idempotent.
-pub(super) async fn run(session: &Session<'_>, node: u16, action: &str) -> Result<Output, ClientError> {
-    let path = format!("/v1/dev/nodes/{node}/{action}");
-    let mut answer = session.client.exchange(Method::POST, &path, Bytes::new()).await;
+pub(super) async fn run(
+    session: &Session<'_>,
+    node: u16,
+    action: Endpoint<u64, NoBody, DevNodes>,
+) -> Result<Output, ClientError> {
+    let mut answer = session.client.send(action.at(node.into())).await;
     for client in HttpClient::for_each_node(session.targets)?.iter().skip(1) {
         if matches!(answer, Err(ClientError::Unreachable { .. } | ClientError::Lost { .. })) {
-            answer = client.exchange(Method::POST, &path, Bytes::new()).await;
+            answer = client.send(action.at(node.into())).await;
         }
     }
-    let body: DevNodes = rest::read(&answer?)?;
+    let body = answer?;
     let mut table = show::table(&["Node", "State", "URL"], &[]);
     for node in &body.nodes {
         let state = if node.running { "running" } else { "stopped" };

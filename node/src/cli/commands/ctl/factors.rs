@@ -1,16 +1,18 @@
 //! `ctl factors`: the caller's second factors. Passkeys are added in the console, since they need a browser.
 
 use clap::Subcommand;
-use hyper::Method;
 use qrcode::{QrCode, render::unicode::Dense1x2};
-use stakehold_actors::domain::customers::factors::FactorKind;
+use stakehold_actors::domain::customers::{factors::FactorKind, login::Holder};
 
 use super::{Output, Session, secrets, sessions::Whose, show};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        factors::{AddedFactor, BeginEnrolment, ConfirmEnrolment, Enrolment, LoginFactors, RecoveryCodes},
+    protocol::{
+        endpoints::logins,
+        json::{
+            Empty,
+            factors::{BeginEnrolment, ConfirmEnrolment, Enrolment},
+        },
     },
 };
 
@@ -35,10 +37,10 @@ pub enum FactorsCommand {
 }
 
 pub async fn run(session: &Session<'_>, command: FactorsCommand) -> Result<Output, ClientError> {
-    let own = |route: &str| Whose::default().path(session, route);
+    let own = Whose::default();
     match command {
         FactorsCommand::List(whose) => {
-            let found: LoginFactors = session.client.get(&whose.path(session, "factors")?).await?;
+            let found = session.client.send(whose.at(session, logins::FACTORS, logins::STAFF_FACTORS)?).await?;
             let mut table = show::table(&["Factor", "Kind", "Created", "Name"], &["Factor"]);
             for factor in &found.factors {
                 let created = show::time(factor.created);
@@ -48,8 +50,8 @@ pub async fn run(session: &Session<'_>, command: FactorsCommand) -> Result<Outpu
             Ok(Output::with_body(text, &found))
         }
         FactorsCommand::Add => {
-            let body = BeginEnrolment { kind: FactorKind::Totp };
-            let enrolment: Enrolment = session.writer().json(Method::POST, &own("factors")?, Some(body)).await?;
+            let request = own.at(session, logins::BEGIN_ENROLMENT, logins::STAFF_BEGIN_ENROLMENT)?;
+            let enrolment = session.writer().send(request.with(&BeginEnrolment { kind: FactorKind::Totp })).await?;
             if !secrets::can_ask() {
                 let next = "Then, within five minutes: stakehold ctl factors confirm CODE";
                 return Ok(Output::with_body(format!("{}\n{next}", offer(&enrolment)), &enrolment));
@@ -59,21 +61,25 @@ pub async fn run(session: &Session<'_>, command: FactorsCommand) -> Result<Outpu
         }
         FactorsCommand::Confirm { code } => confirm(session, code).await,
         FactorsCommand::Remove { factor } => {
-            let done = session.writer().delete(&own(&format!("factors/{factor}"))?).await?;
+            let request = match own.holder(session)? {
+                Holder::Account(account) => logins::REMOVE_FACTOR.at((account, factor.into())),
+                Holder::Staff(staff) => logins::STAFF_REMOVE_FACTOR.at((staff, factor.into())),
+            };
+            let done = session.writer().send(request).await?;
             Ok(Output::with_body(format!("Removed factor {factor}."), &done))
         }
         FactorsCommand::RecoveryCodes => {
-            let new: RecoveryCodes =
-                session.writer().json(Method::POST, &own("recovery-codes")?, Some(Empty {})).await?;
+            let request = own.at(session, logins::RECOVERY_CODES, logins::STAFF_RECOVERY_CODES)?;
+            let new = session.writer().send(request.with(&Empty {})).await?;
             Ok(Output::with_body(recovery_text(&new.recovery_codes), &new))
         }
     }
 }
 
 async fn confirm(session: &Session<'_>, code: String) -> Result<Output, ClientError> {
-    let path = Whose::default().path(session, "factors/confirm")?;
+    let request = Whose::default().at(session, logins::CONFIRM_ENROLMENT, logins::STAFF_CONFIRM_ENROLMENT)?;
     let body = ConfirmEnrolment { name: None, code: Some(code), passkey: None };
-    let added: AddedFactor = session.writer().json(Method::POST, &path, Some(body)).await?;
+    let added = session.writer().send(request.with(&body)).await?;
     let codes = if added.recovery_codes.is_empty() { String::new() } else { recovery_text(&added.recovery_codes) };
     Ok(Output::with_body(format!("Added factor {}.\n\n{codes}", added.factor), &added))
 }

@@ -11,8 +11,7 @@ use super::{Session, show};
 use crate::{
     client::ClientError,
     protocol::{
-        diagnosis,
-        json::sign_in::Me,
+        diagnosis, endpoints,
         problem::{NEEDS_FACTOR, code_of},
     },
 };
@@ -78,7 +77,7 @@ impl Failure {
             return Self { message, ..Self::plain(error) };
         }
         if let (ClientError::Api(ApiError::Forbidden), Some(Principal::Staff { .. })) = (error, session.principal)
-            && session.client.get::<Me>("/v1/me").await.is_ok_and(|me| me.needs_factor)
+            && session.client.send(endpoints::sign_in::ME).await.is_ok_and(|me| me.needs_factor)
         {
             return Self { message: NEEDS_FACTOR.into(), ..Self::plain(error) };
         }

@@ -1,19 +1,19 @@
 //! `ctl forecast`.
 
-use bytes::Bytes;
 use clap::{ArgGroup, Args, Subcommand, value_parser};
-use hyper::Method;
 
 use super::{Output, Session, parse, show};
 use crate::{
-    client::{ClientError, rest},
-    protocol::json::{
-        self, Empty,
-        forecast::{CalendarEntry, ExpectedPeak, Forecast, MINUTES_MAX, MinuteLoad, NewCalendarEntry, NodeCounts},
+    client::ClientError,
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            forecast::{CalendarEntry, ExpectedPeak, Forecast, MINUTES_MAX, MinuteLoad, NewCalendarEntry, NodeCounts},
+        },
     },
 };
 
-const PATH: &str = "/v1/cluster/forecast";
 /// Upcoming events in the text. JSON has all.
 const EVENTS_SHOWN: usize = 10;
 
@@ -61,19 +61,17 @@ pub struct AddArgs {
 pub(super) async fn run(session: &Session<'_>, command: ForecastCommand) -> Result<Output, ClientError> {
     match command {
         ForecastCommand::Show { minutes } => {
-            let path = format!("{PATH}?minutes={minutes}");
-            let forecast = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
+            let forecast = session.client.send(endpoints::forecast::SHOW.query("minutes", minutes)).await?;
             Ok(Output::with_body(describe(&forecast), &forecast))
         }
         ForecastCommand::Add(AddArgs { name, start, end, commands, requests, connections }) => {
             let peak = ExpectedPeak { commands, requests, connections };
-            let body = json::bytes(&NewCalendarEntry { name, start, end, peak });
-            let added = session.writer().exchange(Method::POST, &format!("{PATH}/entries"), body.into()).await?;
-            let entry: CalendarEntry = rest::read(&added)?;
+            let body = NewCalendarEntry { name, start, end, peak };
+            let entry = session.writer().send(endpoints::forecast::ADD_ENTRY.with(&body)).await?;
             Ok(Output::with_body(entries(std::slice::from_ref(&entry)), &entry))
         }
         ForecastCommand::Remove { entry } => {
-            session.writer().exchange(Method::DELETE, &format!("{PATH}/entries/{entry}"), Bytes::new()).await?;
+            session.writer().send(endpoints::forecast::REMOVE_ENTRY.at(entry)).await?;
             Ok(Output::with_body(format!("Entry {entry} is removed."), &Empty {}))
         }
     }

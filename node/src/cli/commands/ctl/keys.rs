@@ -1,16 +1,18 @@
 //! `ctl keys`: an account's API keys.
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use stakehold_actors::domain::{customers::keys::Scope, types::AccountId};
 
 use super::{Output, Session, parse, show};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        logins::{AddKey, AddedKey, LoginKey, LoginKeys},
-        word,
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            logins::{AddKey, LoginKey},
+            word,
+        },
     },
 };
 
@@ -59,25 +61,25 @@ pub struct Owner {
 }
 
 pub async fn run(session: &Session<'_>, command: KeysCommand) -> Result<Output, ClientError> {
-    let path = |owner: Owner| session.account(owner.account, "--account").map(|id| format!("/v1/accounts/{id}/keys"));
+    let account = |owner: Owner| session.account(owner.account, "--account");
     match command {
         KeysCommand::List(owner) => {
-            let found: LoginKeys = session.client.get(&path(owner)?).await?;
+            let found = session.client.send(endpoints::logins::KEYS.at(account(owner)?)).await?;
             Ok(Output::with_body(table(&found.keys), &found))
         }
         KeysCommand::Create { name, scope, network, expires, owner } => {
             let body = AddKey { name, scopes: Some(scope), networks: Some(network), expires, ..AddKey::default() };
-            let added: AddedKey = session.writer().json(Method::POST, &path(owner)?, Some(body)).await?;
+            let added = session.writer().send(endpoints::logins::ADD_KEY.at(account(owner)?).with(&body)).await?;
             let token = added.token.as_deref().unwrap_or_default();
             Ok(Output::with_body(format!("API key {}, shown this once:\n  {token}", added.key), &added))
         }
         KeysCommand::Confirm { key, owner } => {
-            let path = format!("{}/{key}/confirm", path(owner)?);
-            let done: Empty = session.writer().json(Method::POST, &path, Some(Empty {})).await?;
+            let request = endpoints::logins::CONFIRM_KEY.at((account(owner)?, key.into()));
+            let done = session.writer().send(request.with(&Empty {})).await?;
             Ok(Output::with_body(format!("Confirmed key {key}."), &done))
         }
         KeysCommand::Revoke { key, owner } => {
-            let done = session.writer().delete(&format!("{}/{key}", path(owner)?)).await?;
+            let done = session.writer().send(endpoints::logins::REVOKE_KEY.at((account(owner)?, key.into()))).await?;
             Ok(Output::with_body(format!("Revoked key {key}."), &done))
         }
     }

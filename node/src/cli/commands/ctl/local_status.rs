@@ -6,15 +6,17 @@ use hyper::Method;
 use serde_json::json;
 
 use super::{Output, Session, show};
+use crate::protocol::endpoints;
 
 const MESSAGE: &str = "The node cannot verify the token without a quorum, so it shows only its own state. \
     Start a majority of the nodes and check that they reach each other's QUIC ports.";
 
 /// `None` if the node does not answer these routes either.
 pub(super) async fn read(session: &Session<'_>) -> Option<Output> {
-    let (status, reason) = session.client.round_trip(Method::GET, "/readyz", Bytes::new()).await.ok()?;
+    let (status, reason) =
+        session.client.round_trip(Method::GET, endpoints::node::READYZ.description.path, Bytes::new()).await.ok()?;
     let reason = (!status.is_success()).then(|| String::from_utf8_lossy(&reason).trim().to_owned());
-    let metrics = session.client.with_token(None).exchange(Method::GET, "/metrics", Bytes::new()).await.ok()?;
+    let metrics = session.client.with_token(None).fetch(endpoints::node::METRICS).await.ok()?;
     let metrics = String::from_utf8_lossy(&metrics);
     let replicas = labels(&metrics, "stakehold_leader", |_| true);
     let [leads, halted, troubles] =

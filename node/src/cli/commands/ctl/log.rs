@@ -6,23 +6,20 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use serde_json::json;
 use stakehold_actors::{
     api::ApiError,
-    domain::types::{MarketId, OrderId},
+    domain::types::{MarketId, OrderId, TicketId},
 };
 use stakehold_raft::CellId;
 
 use super::{Output, Session, parse, show};
 use crate::{
     cli::commands::verify::checkpoint_json,
-    client::{ClientError, rest},
+    client::ClientError,
     protocol::{
-        json::{
-            Empty,
-            log::{CellLog, LogState, OrderReceipt, ReopenLog},
-        },
+        endpoints::ledger_log,
+        json::log::{CellLog, LogState, OrderReceipt, ReopenLog},
         log::checkpoint::{Checkpoint, Origin},
     },
     sys::files,
@@ -128,11 +125,8 @@ pub(super) async fn run(session: &Session<'_>, command: LogCommand) -> Result<Ou
         LogCommand::Receipt { market, order, at } => {
             let mut receipt = OrderReceipt { proofs: Vec::new(), next: None };
             loop {
-                let query =
-                    [("at", at), ("after", receipt.next)].map(|(name, value)| Some(format!("{name}={}", value?)));
-                let query = Vec::from_iter(query.into_iter().flatten()).join("&");
-                let path = format!("/v1/markets/{market}/orders/{order}/receipt?{query}");
-                let page: OrderReceipt = rest::read(&download::get(client, &path).await?)?;
+                let request = ledger_log::RECEIPT.at((market, order)).each("at", at).each("after", receipt.next);
+                let page = download::read(client, request).await?;
                 let is_last = page.next <= receipt.next;
                 receipt.proofs.extend(page.proofs);
                 receipt.next = page.next;
@@ -146,9 +140,8 @@ pub(super) async fn run(session: &Session<'_>, command: LogCommand) -> Result<Ou
         }
         LogCommand::TicketReceipt { ticket, account, at } => {
             let account = session.account(account, "stakehold ctl log ticket-receipt TICKET --account ACCOUNT")?;
-            let query = at.map(|at| format!("?at={at}")).unwrap_or_default();
-            let path = format!("/v1/accounts/{account}/tickets/{ticket}/receipt{query}");
-            let receipt: OrderReceipt = rest::read(&download::get(client, &path).await?)?;
+            let request = ledger_log::TICKET_RECEIPT.at((account, TicketId(ticket))).each("at", at);
+            let receipt = download::read(client, request).await?;
             Ok(Output::with_body(serde_json::to_string_pretty(&receipt).expect("plain data"), &receipt))
         }
         LogCommand::Export { dir } => {
@@ -222,8 +215,7 @@ async fn reopen(session: &Session<'_>, args: ReopenArgs) -> Result<Output, Clien
     }
     let (mut text, mut results) = (String::new(), Vec::new());
     for (cell, body) in plan {
-        let path = format!("/v1/log/{}/reopen", cell.0);
-        let approval = match session.writer().json::<Empty>(Method::POST, &path, Some(&body)).await {
+        let approval = match session.writer().send(ledger_log::REOPEN.at(cell).with(&body)).await {
             Err(ClientError::Api(ApiError::ApprovalRequired { approval })) => Some(approval.0),
             outcome => outcome.map(|_| None)?,
         };

@@ -1,8 +1,6 @@
 //! The catalogue in `ctl markets`: describing, updating and finding markets.
 
-use bytes::Bytes;
 use clap::Args;
-use hyper::Method;
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
@@ -16,11 +14,14 @@ use stakehold_actors::{
 
 use super::{Output, Session, parse, selection::Search, show, unexpected};
 use crate::{
-    client::{ClientError, rest},
-    protocol::json::{
-        all,
-        catalogue::{RunnerName, UpdateMarket},
-        markets::Markets,
+    client::ClientError,
+    protocol::{
+        endpoints,
+        json::{
+            all,
+            catalogue::{RunnerName, UpdateMarket},
+            markets::Markets,
+        },
     },
 };
 
@@ -159,8 +160,10 @@ pub struct ListArgs {
 pub async fn list(session: &Session<'_>, args: ListArgs) -> Result<Output, ClientError> {
     let (list, what): (Markets, _) = if args == ListArgs::default() {
         // `Response::Markets` would drop the catalogue fields.
-        let body = session.client.exchange(Method::GET, "/v1/markets", Bytes::new()).await?;
-        (rest::read(&body)?, "markets now; `stakehold ctl markets create` makes one")
+        (
+            session.client.send(endpoints::catalogue::MARKETS).await?,
+            "markets now; `stakehold ctl markets create` makes one",
+        )
     } else {
         (search(session, args).await?, "such markets")
     };

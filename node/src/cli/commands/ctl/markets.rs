@@ -1,7 +1,6 @@
 //! `ctl markets`.
 
 use clap::{Args, Subcommand, builder::BoolishValueParser};
-use hyper::Method;
 use serde_json::{Value, json};
 use stakehold_actors::{
     api::{Details, MarketSummary, MarketView, Request, Response},
@@ -20,6 +19,7 @@ use super::{Output, Session, book, market_catalogue, market_data, parse, results
 use crate::{
     client::ClientError,
     protocol::{
+        endpoints,
         json::{
             Empty,
             markets::{OtherRemoval, number_runners, outright},
@@ -369,8 +369,7 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
             return with_related(session, request, (!also.is_empty()).then(|| ("others", json!(also)))).await;
         }
         MarketsCommand::Dismiss { market } => {
-            let done: Empty =
-                session.writer().json(Method::POST, &format!("/v1/markets/{market}/dismiss"), Some(Empty {})).await?;
+            let done = session.writer().send(endpoints::admin::DISMISS_NEWS.at(market).with(&Empty {})).await?;
             return Ok(Output::with_body(format!("Market {market} can be opened."), &done));
         }
         MarketsCommand::Finalise { market } => Request::Finalise { market },

@@ -14,7 +14,10 @@ use self::wait::{Goal, WaitArgs};
 use super::{Output, Session, dev_nodes, parse, show};
 use crate::{
     client::{ClientError, members::MemberClient},
-    protocol::json::members::{Member, Members, NewJoinToken, UpdateMember},
+    protocol::{
+        endpoints,
+        json::members::{Member, Members, NewJoinToken, UpdateMember},
+    },
 };
 
 #[derive(Debug, Subcommand)]
@@ -135,15 +138,24 @@ pub(super) async fn run(session: &Session<'_>, command: NodesCommand) -> Result<
         }
         NodesCommand::Drain { node, wait } => {
             let node = node.find(&members)?.node;
-            wait.follow(session, &client, client.change_state(node, "drain", false).await?, Goal::Drained(node)).await
+            wait.follow(
+                session,
+                &client,
+                client.change_state(node, endpoints::members::DRAIN, false).await?,
+                Goal::Drained(node),
+            )
+            .await
         }
         NodesCommand::Undrain { node } => {
             let node = node.find(&members)?.node;
-            Ok(Output::with_body(format!("n{node} is active."), &client.change_state(node, "undrain", false).await?))
+            Ok(Output::with_body(
+                format!("n{node} is active."),
+                &client.change_state(node, endpoints::members::UNDRAIN, false).await?,
+            ))
         }
         NodesCommand::Decommission { node, dry_run, wait } => {
             let node = node.find(&members)?.node;
-            let changed = client.change_state(node, "decommission", dry_run).await?;
+            let changed = client.change_state(node, endpoints::members::DECOMMISSION, dry_run).await?;
             if dry_run {
                 return Ok(Output::with_body(text::departure(&changed, node), &changed));
             }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use stakehold_actors::{
     api::{Principal, Request, Response, payments::PaymentRequest},
     domain::{
@@ -15,13 +14,15 @@ use stakehold_actors::{
 use super::{Output, Session, parse, show, unexpected};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        lenient,
-        payments::{LatestReconciliation, PaymentReconciliation, ReconcilePayments, cursor, parse_cursor},
+    protocol::{
+        endpoints,
+        json::{
+            lenient,
+            payments::{ReconcilePayments, cursor, parse_cursor},
+        },
     },
 };
 
-const RECONCILIATION: &str = "/v1/payments/reconciliation";
 const POLL_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Subcommand)]
@@ -185,11 +186,10 @@ fn describe(payment: &PaymentView) -> String {
 }
 
 async fn reconcile(session: &Session<'_>, days: Option<u32>) -> Result<Output, ClientError> {
-    let mut report: PaymentReconciliation =
-        session.writer().json(Method::POST, RECONCILIATION, Some(ReconcilePayments { days })).await?;
+    let mut report = session.writer().send(endpoints::payments::RECONCILE.with(&ReconcilePayments { days })).await?;
     while report.finished.is_none() {
         tokio::time::sleep(POLL_PAUSE).await;
-        let latest: LatestReconciliation = session.client.get(RECONCILIATION).await?;
+        let latest = session.client.send(endpoints::payments::RECONCILIATION).await?;
         report = latest.reconciliation.filter(|latest| latest.started >= report.started).ok_or_else(|| {
             ClientError::Protocol(
                 "The node that reconciles no longer answers at this address; name one node and try again.".into(),

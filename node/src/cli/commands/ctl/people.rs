@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand, ValueEnum};
-use hyper::Method;
 use serde_json::json;
 use stakehold_actors::domain::{
     customers::person::{Gate, Identity},
@@ -12,13 +11,10 @@ use stakehold_actors::domain::{
 
 use super::{Output, Session, logins::Holder, parse, show};
 use crate::{
-    client::ClientError,
-    protocol::json::{
-        Empty,
-        people::{
-            AccountActivity, ActivityBet, ActivityLine, FindAccount, FoundAccount, PendingIdentities, Person,
-            SetIdentity,
-        },
+    client::{ClientError, rest},
+    protocol::{
+        endpoints,
+        json::people::{ActivityBet, ActivityLine, FindAccount, Person, SetIdentity},
     },
     tools::report::quoted,
 };
@@ -88,28 +84,26 @@ fn gates(list: &str) -> Result<Vec<Gate>, String> {
 pub async fn run(session: &Session<'_>, command: PeopleCommand) -> Result<Output, ClientError> {
     match command {
         PeopleCommand::Identity { of, set, required_for } => {
-            let path = format!("/v1/accounts/{}/identity", of.account);
             let identity = set.map(|decision| match decision {
                 Decision::Verified => Identity::Verified,
                 Decision::Rejected => Identity::Rejected,
                 Decision::Unverified => Identity::Unverified,
             });
             if let Some(identity) = identity {
-                let body = Some(SetIdentity { identity, required_for });
-                let _: Empty = session.writer().json(Method::PUT, &path, body).await?;
+                let body = SetIdentity { identity, required_for };
+                session.writer().send(endpoints::site::SET_IDENTITY.at(of.account).with(&body)).await?;
             }
-            let person: Person = session.client.get(&path).await?;
+            let person = session.client.send(endpoints::site::PERSON.at(of.account)).await?;
             Ok(Output::with_body(facts(&person), &person))
         }
         PeopleCommand::Find { user } => {
-            let found: FoundAccount =
-                session.client.json(Method::POST, "/v1/account-lookups", Some(FindAccount { user })).await?;
+            let found = session.client.send(endpoints::site::FIND.with(&FindAccount { user })).await?;
             let account =
                 found.account.ok_or_else(|| ClientError::Setup("No account has this login name or address.".into()))?;
             Ok(Output::with_body(account.to_string(), &found))
         }
         PeopleCommand::Pending => {
-            let pending: PendingIdentities = session.client.get("/v1/identities").await?;
+            let pending = session.client.send(endpoints::site::PENDING).await?;
             let mut table = show::table(&["Account", "Since"], &["Account"]);
             table.add_rows(pending.accounts.iter().map(|row| [row.account.to_string(), show::time(row.since)]));
             let gap = if pending.complete { "" } else { "\nA cell did not answer, so some may be missing." };
@@ -118,7 +112,7 @@ pub async fn run(session: &Session<'_>, command: PeopleCommand) -> Result<Output
         PeopleCommand::Export { account } => {
             let account = session.account(account, "stakehold ctl accounts export ACCOUNT")?;
             let mut data: serde_json::Value =
-                session.client.get(&format!("/v1/accounts/{account}/personal-data")).await?;
+                rest::read(&session.client.fetch(endpoints::site::EXPORT.at(account)).await?)?;
             data["activity"] = json!(lines(session, account, [None, None]).await?);
             Ok(Output::with_body(Vec::from_iter(format!("{data:#}").lines().map(show::json)).join("\n"), &data))
         }
@@ -159,11 +153,8 @@ async fn lines(
 ) -> Result<Vec<ActivityLine>, ClientError> {
     let (mut lines, mut before) = (Vec::new(), None);
     loop {
-        let query =
-            [("from", from), ("to", to), ("before", before)].map(|(name, value)| Some(format!("&{name}={}", value?)));
-        let path =
-            format!("/v1/accounts/{account}/activity?limit=200{}", String::from_iter(query.into_iter().flatten()));
-        let page: AccountActivity = session.client.get(&path).await?;
+        let request = endpoints::site::ACTIVITY.at(account).query("limit", 200).each("from", from).each("to", to);
+        let page = session.client.send(request.each("before", before)).await?;
         lines.extend(page.lines);
         before = page.next;
         if before.is_none() {

@@ -1,7 +1,6 @@
 //! `ctl results`.
 
 use clap::Subcommand;
-use hyper::Method;
 use stakehold_actors::domain::types::{MarketId, Minor};
 
 use super::{
@@ -11,10 +10,13 @@ use super::{
 };
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        markets::ResultView,
-        results::{PendingResult, PendingResults},
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            markets::ResultView,
+            results::{PendingResult, PendingResults},
+        },
     },
 };
 
@@ -34,7 +36,7 @@ pub enum ResultsCommand {
 }
 
 pub async fn run(session: &Session<'_>, command: ResultsCommand) -> Result<Output, ClientError> {
-    let mut found: PendingResults = session.client.get("/v1/pending-results").await?;
+    let mut found = session.client.send(endpoints::admin::PENDING_RESULTS).await?;
     let ResultsCommand::Confirm { mut markets, event } = command else {
         return Ok(list(&found, &Names::read(session).await));
     };
@@ -43,8 +45,7 @@ pub async fn run(session: &Session<'_>, command: ResultsCommand) -> Result<Outpu
         return Err(ClientError::Setup("No result rests in this event.".into()));
     }
     for market in &markets {
-        let Empty {} =
-            session.writer().json(Method::POST, &format!("/v1/markets/{market}/confirm"), Some(Empty {})).await?;
+        let Empty {} = session.writer().send(endpoints::admin::CONFIRM_RESULT.at(*market).with(&Empty {})).await?;
     }
     found.results.retain(|row| markets.contains(&MarketId(row.market)));
     let paid = found.results.iter().map(|row| {
@@ -61,7 +62,7 @@ pub async fn run(session: &Session<'_>, command: ResultsCommand) -> Result<Outpu
 
 /// Tells of a result that has not paid yet, which the market's own view does not show.
 pub async fn note_pending(session: &Session<'_>, market: MarketId) {
-    let shown = session.client.get::<crate::protocol::json::markets::Market>(&format!("/v1/markets/{market}")).await;
+    let shown = session.client.send(endpoints::markets::MARKET.at(market)).await;
     if let Some(pending) = shown.ok().and_then(|market| market.pending_result) {
         session.note(&format!(
             "A result rests ({}). It pays {}.",

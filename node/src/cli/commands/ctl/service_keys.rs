@@ -1,16 +1,16 @@
 //! `ctl service-keys`.
 
 use clap::Subcommand;
-use hyper::Method;
 use stakehold_actors::domain::types::{Minor, Role};
 
 use super::{Output, Session, acts::Names, parse, show};
 use crate::{
     client::ClientError,
-    protocol::json::staff::{AddServiceKey, AddedServiceKey, FeedHeartbeat, FeedHeartbeatReport, ServiceKeys},
+    protocol::{
+        endpoints,
+        json::staff::{AddServiceKey, FeedHeartbeat},
+    },
 };
-
-const PATH: &str = "/v1/service-keys";
 
 #[derive(Debug, Subcommand)]
 pub enum ServiceKeysCommand {
@@ -52,18 +52,18 @@ pub async fn run(session: &Session<'_>, command: ServiceKeysCommand) -> Result<O
         ServiceKeysCommand::List => list(session).await,
         ServiceKeysCommand::Create { name, role, network, expires, daily_threshold } => {
             let body = AddServiceKey { name, roles: role, networks: Some(network), expires, daily_threshold };
-            let added: AddedServiceKey = session.writer().json(Method::POST, PATH, Some(body)).await?;
+            let added = session.writer().send(endpoints::admin::ADD_SERVICE_KEY.with(&body)).await?;
             let wait = added.approval.map(|id| format!("\n\nIt works after approval {id}.")).unwrap_or_default();
             let text = format!("Service key {}, shown this once:\n  {}{wait}", added.key, added.token);
             Ok(Output::with_body(text, &added))
         }
         ServiceKeysCommand::Revoke { key } => {
-            let done = session.writer().delete(&format!("{PATH}/{key}")).await?;
+            let done = session.writer().send(endpoints::admin::REVOKE_SERVICE_KEY.at(key)).await?;
             Ok(Output::with_body(format!("Revoked key {key}."), &done))
         }
         ServiceKeysCommand::Heartbeat { timeout } => {
-            let body = Some(FeedHeartbeat { timeout_ms: timeout * 1_000 });
-            let report: FeedHeartbeatReport = session.writer().json(Method::POST, "/v1/feed-heartbeat", body).await?;
+            let body = FeedHeartbeat { timeout_ms: timeout * 1_000 };
+            let report = session.writer().send(endpoints::admin::FEED_HEARTBEAT.with(&body)).await?;
             let state = if timeout == 0 { "disarmed".into() } else { format!("armed for {timeout} s") };
             let partly = if report.complete { "" } else { ", except in cells that did not answer" };
             let expiry = report.expired_at.map(|at| format!(" It last expired at {}.", show::time(at)));
@@ -73,7 +73,7 @@ pub async fn run(session: &Session<'_>, command: ServiceKeysCommand) -> Result<O
 }
 
 async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
-    let (found, names): (ServiceKeys, _) = (session.client.get(PATH).await?, Names::read(session).await);
+    let (found, names) = (session.client.send(endpoints::admin::SERVICE_KEYS).await?, Names::read(session).await);
     let mut table = show::table(
         &["Key", "Name", "Roles", "Maker", "Networks", "Daily threshold", "Expires"],
         &["Key", "Daily threshold"],

@@ -1,10 +1,19 @@
 //! `ctl sessions`.
 
 use clap::{Args, Subcommand};
-use stakehold_actors::{api::Principal, domain::types::AccountId};
+use stakehold_actors::{
+    api::Principal,
+    domain::{
+        customers::login::Holder,
+        types::{AccountId, StaffId},
+    },
+};
 
 use super::{Output, Session, parse, show};
-use crate::{client::ClientError, protocol::json::logins::LoginSessions};
+use crate::{
+    client::ClientError,
+    protocol::endpoints::{Endpoint, Prepared, logins},
+};
 
 #[derive(Debug, Subcommand)]
 pub enum SessionsCommand {
@@ -35,13 +44,24 @@ pub struct Whose {
 }
 
 impl Whose {
-    pub(super) fn path(&self, session: &Session<'_>, route: &str) -> Result<String, ClientError> {
+    /// A request to the endpoint of an account or to its twin for staff, whichever has this login.
+    pub(super) fn at<B, A>(
+        &self,
+        session: &Session<'_>,
+        of_account: Endpoint<AccountId, B, A>,
+        of_staff: Endpoint<StaffId, B, A>,
+    ) -> Result<Prepared<B, A>, ClientError> {
+        Ok(match self.holder(session)? {
+            Holder::Account(account) => of_account.at(account),
+            Holder::Staff(staff) => of_staff.at(staff),
+        })
+    }
+
+    pub(super) fn holder(&self, session: &Session<'_>) -> Result<Holder, ClientError> {
         match (self.account, self.staff, session.principal) {
-            (Some(account), ..) | (None, None, Some(Principal::Account(account))) => {
-                Ok(format!("/v1/accounts/{account}/{route}"))
-            }
-            (None, Some(staff), _) => Ok(format!("/v1/staff/{staff}/{route}")),
-            (None, None, Some(Principal::Staff { staff, .. })) => Ok(format!("/v1/staff/{staff}/{route}")),
+            (Some(account), ..) | (None, None, Some(Principal::Account(account))) => Ok(Holder::Account(account)),
+            (None, Some(staff), _) => Ok(Holder::Staff(StaffId(staff))),
+            (None, None, Some(Principal::Staff { staff, .. })) => Ok(Holder::Staff(staff)),
             (None, None, Some(Principal::Operator) | None) => Err(ClientError::Setup(
                 "This token has no login; use `stakehold ctl login` first, or name one with --account or --staff."
                     .into(),
@@ -53,7 +73,7 @@ impl Whose {
 pub async fn run(session: &Session<'_>, command: SessionsCommand) -> Result<Output, ClientError> {
     match command {
         SessionsCommand::List(whose) => {
-            let found: LoginSessions = session.client.get(&whose.path(session, "sessions")?).await?;
+            let found = session.client.send(whose.at(session, logins::SESSIONS, logins::STAFF_SESSIONS)?).await?;
             let mut table = show::table(&["Session", "Created", "Ends", "Network", ""], &["Session"]);
             for open in &found.sessions {
                 let (created, ends) = (show::time(open.created), show::time(open.ends));
@@ -63,8 +83,13 @@ pub async fn run(session: &Session<'_>, command: SessionsCommand) -> Result<Outp
             Ok(Output::with_body(show::rows(&table, "sessions"), &found))
         }
         SessionsCommand::End { session: id, all: _, whose } => {
-            let route = id.map_or("sessions".into(), |id| format!("sessions/{id}"));
-            let done = session.writer().delete(&whose.path(session, &route)?).await?;
+            let request = match (id, whose.holder(session)?) {
+                (Some(id), Holder::Account(account)) => logins::END_SESSION.at((account, id.into())),
+                (Some(id), Holder::Staff(staff)) => logins::STAFF_END_SESSION.at((staff, id.into())),
+                (None, Holder::Account(account)) => logins::END_SESSIONS.at(account),
+                (None, Holder::Staff(staff)) => logins::STAFF_END_SESSIONS.at(staff),
+            };
+            let done = session.writer().send(request).await?;
             Ok(Output::with_body(id.map_or("Ended the sessions.".into(), |id| format!("Ended session {id}.")), &done))
         }
     }

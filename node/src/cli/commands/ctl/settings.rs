@@ -3,11 +3,11 @@
 use super::{Output, Session, show};
 use crate::{
     client::ClientError,
-    protocol::json::settings::{ClusterSettings, NodeValue},
+    protocol::{endpoints, json::settings::NodeValue},
 };
 
 pub(super) async fn run(session: &Session<'_>) -> Result<Output, ClientError> {
-    let all: ClusterSettings = session.client.get("/v1/cluster/settings").await?;
+    let all = session.client.send(endpoints::cluster::SETTINGS).await?;
     let value = |text: &str| if text.is_empty() { "-".into() } else { show::name(text) };
     let mut table = show::table(&["Setting", "Value", "Nodes that disagree"], &[]);
     for setting in &all.settings {

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use hyper::Method;
 use stakehold_actors::domain::types::Roles;
 
 use super::{Output, Session, secrets, show};
 use crate::{
     client::{ClientError, HttpClient},
     protocol::{
+        endpoints,
         json::{
             Empty,
-            sign_in::{LogIn, LoginStep, Me, PresentFactor, RedeemCode, Redeemed},
+            sign_in::{LogIn, LoginStep, PresentFactor, RedeemCode, Redeemed},
         },
         problem::NEEDS_FACTOR,
     },
@@ -50,16 +50,16 @@ pub async fn log_in(session: &Session<'_>, args: LoginArgs) -> Result<Output, Cl
     let user = match args.reset_code {
         Some(code) => {
             let body = RedeemCode { code, password: Some(password.clone()) };
-            let Redeemed { user } = client.json(Method::POST, "/v1/login/reset", Some(body)).await?;
+            let Redeemed { user } = client.send(endpoints::sign_in::REDEEM_CODE.with(&body)).await?;
             session.note(&format!("Set the password of {user}."));
             user
         }
         None => args.user.unwrap_or_default(),
     };
     let body = LogIn { user, password, code: args.code, browser: None };
-    let step = complete(&client, client.json(Method::POST, "/v1/login", Some(body)).await?).await?;
+    let step = complete(&client, client.send(endpoints::sign_in::LOG_IN.with(&body)).await?).await?;
     let token = step.token.clone().unwrap_or_default();
-    if client.with_token(Some(&token)).get::<Me>("/v1/me").await.is_ok_and(|me| me.needs_factor) {
+    if client.with_token(Some(&token)).send(endpoints::sign_in::ME).await.is_ok_and(|me| me.needs_factor) {
         session.note(NEEDS_FACTOR);
     }
     Ok(Output::with_body(token, &step))
@@ -77,17 +77,17 @@ async fn complete(client: &HttpClient, step: LoginStep) -> Result<LoginStep, Cli
     let Some(ticket) = step.ticket else { return Ok(step) };
     let code = Some(secrets::ask("Code", "--code, since this login has a second factor")?);
     client
-        .json(Method::POST, "/v1/login/factor", Some(PresentFactor { ticket, code, passkey: None, browser: None }))
+        .send(endpoints::sign_in::PRESENT_FACTOR.with(&PresentFactor { ticket, code, passkey: None, browser: None }))
         .await
 }
 
 pub async fn log_out(session: &Session<'_>) -> Result<Output, ClientError> {
-    let done: Empty = session.writer().json(Method::POST, "/v1/logout", Some(Empty {})).await?;
+    let done = session.writer().send(endpoints::sign_in::LOG_OUT.with(&Empty {})).await?;
     Ok(Output::with_body("The session has ended.".into(), &done))
 }
 
 pub async fn whoami(session: &Session<'_>) -> Result<Output, ClientError> {
-    let me: Me = session.client.get("/v1/me").await?;
+    let me = session.client.send(endpoints::sign_in::ME).await?;
     let caller = match (me.account, me.staff) {
         (Some(account), _) => format!("account {account}"),
         (_, Some(staff)) => format!("staff {staff}"),

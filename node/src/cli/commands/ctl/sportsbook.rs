@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hyper::Method;
 use stakehold_actors::{
     api::{
         Response,
@@ -22,10 +21,7 @@ use stakehold_raft::seam::Clock as _;
 use super::{Output, Session, cluster::units, parse, selection::Page, show, tickets, unexpected};
 use crate::{
     client::ClientError,
-    protocol::{
-        json::sportsbook::{SetSportsbookTerms, Sportsbook},
-        problem::Problem,
-    },
+    protocol::{endpoints, json::sportsbook::SetSportsbookTerms, problem::Problem},
     sys::world::SystemClock,
 };
 
@@ -200,7 +196,7 @@ async fn terms(
     min_stake: Option<Minor>,
     max_return: Option<Minor>,
 ) -> Result<Output, ClientError> {
-    let mut house: Sportsbook = session.client.get("/v1/sportsbook").await?;
+    let mut house = session.client.send(endpoints::sportsbook::HOUSE).await?;
     if total_bankroll.or(min_stake).or(max_return).is_some() {
         let body = SetSportsbookTerms {
             total_bankroll,
@@ -208,7 +204,7 @@ async fn terms(
             min_stake: min_stake.unwrap_or(house.terms.min_stake),
             max_return: max_return.unwrap_or(house.terms.max_return),
         };
-        house = session.writer().json(Method::PUT, "/v1/sportsbook", Some(body)).await?;
+        house = session.writer().send(endpoints::sportsbook::SET_TERMS.with(&body)).await?;
     }
     let text = describe_house(house.total_bankroll, &house.terms.clone().into(), &house.totals.clone().into());
     Ok(Output::with_body(text, &house))

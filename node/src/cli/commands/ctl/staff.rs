@@ -1,16 +1,18 @@
 //! `ctl staff`.
 
 use clap::Subcommand;
-use hyper::Method;
-use stakehold_actors::domain::types::Role;
+use stakehold_actors::domain::types::{Role, StaffId};
 
 use super::{Output, Session, parse, show};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        logins::ResetCode,
-        staff::{AddStaff, SetRoles, StaffList},
+    protocol::{
+        endpoints,
+        json::{
+            Empty,
+            logins::ResetCode,
+            staff::{AddStaff, SetRoles, StaffList},
+        },
     },
 };
 
@@ -51,39 +53,39 @@ pub enum StaffCommand {
 }
 
 pub async fn run(session: &Session<'_>, command: StaffCommand) -> Result<Output, ClientError> {
-    let path = async |staff: &str| Ok::<_, ClientError>(format!("/v1/staff/{}", number(session, staff).await?));
     match command {
         StaffCommand::List => list(session).await,
         StaffCommand::Add { user, role, name } => {
             let body = AddStaff { user, name, roles: role };
-            Ok(code_output(&session.writer().json(Method::POST, "/v1/staff", Some(body)).await?))
+            Ok(code_output(&session.writer().send(endpoints::admin::ADD_STAFF.with(&body)).await?))
         }
         StaffCommand::Roles { staff, roles } => {
-            let path = format!("{}/roles", path(&staff).await?);
-            let done: Empty = session.writer().json(Method::PUT, &path, Some(SetRoles { roles })).await?;
+            let request = endpoints::admin::SET_ROLES.at(number(session, &staff).await?);
+            let done = session.writer().send(request.with(&SetRoles { roles })).await?;
             Ok(Output::with_body("The roles are set.".into(), &done))
         }
         StaffCommand::Reset { staff } => {
-            let path = format!("{}/reset", path(&staff).await?);
-            Ok(code_output(&session.writer().json(Method::POST, &path, Some(Empty {})).await?))
+            let request = endpoints::admin::STAFF_RESET.at(number(session, &staff).await?);
+            Ok(code_output(&session.writer().send(request.with(&Empty {})).await?))
         }
         StaffCommand::Disable { staff } => {
-            let path = path(&staff).await?;
-            Ok(Output::with_body("The roles and the login are removed.".into(), &session.writer().delete(&path).await?))
+            let done =
+                session.writer().send(endpoints::admin::DISABLE_STAFF.at(number(session, &staff).await?)).await?;
+            Ok(Output::with_body("The roles and the login are removed.".into(), &done))
         }
     }
 }
 
-pub(super) async fn number(session: &Session<'_>, given: &str) -> Result<u64, ClientError> {
-    let (StaffList { staff }, given) = (session.client.get("/v1/staff").await?, given.trim());
+pub(super) async fn number(session: &Session<'_>, given: &str) -> Result<StaffId, ClientError> {
+    let (StaffList { staff }, given) = (session.client.send(endpoints::admin::STAFF).await?, given.trim());
     let found = staff.iter().find(|member| member.user.eq_ignore_ascii_case(given)).map(|member| member.staff);
     let unknown =
         || ClientError::Setup(format!("No member of staff is named {given:?}; see `stakehold ctl staff list`."));
-    found.or(given.parse().ok()).ok_or_else(unknown)
+    found.or(given.parse().ok()).map(StaffId).ok_or_else(unknown)
 }
 
 async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
-    let found: StaffList = session.client.get("/v1/staff").await?;
+    let found = session.client.send(endpoints::admin::STAFF).await?;
     let mut table = show::table(&["Staff", "User", "Name", "Roles", "Login"], &["Staff"]);
     for member in &found.staff {
         let login = match (member.has_password, member.has_factor) {

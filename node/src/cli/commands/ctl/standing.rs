@@ -1,16 +1,17 @@
 //! The commands of `ctl accounts` that restrict an account or reset its login.
 
 use clap::Subcommand;
-use hyper::Method;
 use stakehold_actors::domain::{customers::restrictions::Standing, types::Reference};
 
 use super::{Output, Session, logins::Holder, parse, show, staff};
 use crate::{
     client::ClientError,
-    protocol::json::{
-        Empty,
-        backup::{DismissLostWithdrawal, LostWithdrawals},
-        logins::{ResetLogin, SetStanding},
+    protocol::{
+        endpoints,
+        json::{
+            backup::DismissLostWithdrawal,
+            logins::{ResetLogin, SetStanding},
+        },
     },
 };
 
@@ -47,35 +48,32 @@ pub enum StandingCommand {
 }
 
 pub async fn run(session: &Session<'_>, command: StandingCommand) -> Result<Output, ClientError> {
-    let (client, path) = (session.writer(), |of: &Holder, route| format!("/v1/accounts/{}/{route}", of.account));
+    let client = session.writer();
     let (of, standing) = match command {
         StandingCommand::Block(of) => (of, Standing::Blocked),
         StandingCommand::Close(of) => (of, Standing::Closed),
         StandingCommand::Unblock(of) => (of, Standing::Active),
         StandingCommand::Reset { of, user } => {
-            return Ok(staff::code_output(
-                &client.json(Method::POST, &path(&of, "reset"), Some(ResetLogin { user })).await?,
-            ));
+            let code = client.send(endpoints::admin::RESET.at(of.account).with(&ResetLogin { user })).await?;
+            return Ok(staff::code_output(&code));
         }
         StandingCommand::LostWithdrawals => return lost_withdrawals(session).await,
         StandingCommand::DismissLostWithdrawal { of, reference } => {
-            let body = Some(DismissLostWithdrawal { reference });
-            let done: Empty = client.json(Method::POST, &path(&of, "dismiss-lost-withdrawal"), body).await?;
+            let body = DismissLostWithdrawal { reference };
+            let done = client.send(endpoints::admin::DISMISS_LOST_WITHDRAWAL.at(of.account).with(&body)).await?;
             return Ok(Output::with_body("Dismissed.".into(), &done));
         }
         StandingCommand::Release(of) => {
-            return Ok(Output::with_body(
-                "Withdrawals are not held.".into(),
-                &client.delete(&path(&of, "hold")).await?,
-            ));
+            let done = client.send(endpoints::admin::RELEASE_HOLD.at(of.account)).await?;
+            return Ok(Output::with_body("Withdrawals are not held.".into(), &done));
         }
     };
-    let done: Empty = client.json(Method::PUT, &path(&of, "standing"), Some(SetStanding { standing })).await?;
+    let done = client.send(endpoints::admin::SET_STANDING.at(of.account).with(&SetStanding { standing })).await?;
     Ok(Output::with_body(format!("Account {} is {}.", of.account, standing.name()), &done))
 }
 
 async fn lost_withdrawals(session: &Session<'_>) -> Result<Output, ClientError> {
-    let lost: LostWithdrawals = session.client.get("/v1/lost-withdrawals").await?;
+    let lost = session.client.send(endpoints::admin::LOST_WITHDRAWALS).await?;
     let mut table = show::table(&["Account", "Amount", "Reference"], &["Account", "Amount"]);
     for row in &lost.withdrawals {
         table.add_row([row.account.to_string(), row.amount.to_string(), row.reference.to_string()]);

@@ -1,18 +1,15 @@
 //! `ctl cluster stats`.
 
-use bytes::Bytes;
-use hyper::Method;
 use stakehold_actors::domain::types::Minor;
 
 use super::{Output, Session, show};
 use crate::{
     client::{ClientError, rest},
-    protocol::json::stats::Stats,
+    protocol::{endpoints, json::stats::Stats},
 };
 
 pub(super) async fn run(session: &Session<'_>, seconds: u64) -> Result<Output, ClientError> {
-    let body =
-        session.client.exchange(Method::GET, &format!("/v1/cluster/stats?seconds={seconds}"), Bytes::new()).await?;
+    let body = session.client.fetch(endpoints::cluster::STATS.query("seconds", seconds)).await?;
     let Stats { total, missing_nodes, .. } = rest::read(&body)?;
     let rate = |count: u64| format!("{count} ({:.1}/s)", count as f64 / seconds as f64);
     let latency = |us: Option<u64>| show::maybe(us.map(|us| format!("{:.1} ms", us as f64 / 1e3)));

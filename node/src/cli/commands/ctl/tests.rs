@@ -1,4 +1,4 @@
-//! Runs `ctl` command lines against a server with the fake backend.
+//! Runs `ctl` command lines against a server with an exchange in memory.
 
 mod failover;
 mod failures;
@@ -9,14 +9,15 @@ use std::cell::RefCell;
 use clap::Parser;
 use stakehold_actors::{
     api::{ApiError, AuditView, CancelReport, LedgerView, NewOrder, PlaceReport, WhichOrder},
-    domain::types::{MarketId, MarketResult, Minor, OrderId, Persistence, Refusal, RunnerId, Side, WinFraction},
+    domain::types::{MarketResult, Minor, OrderId, Persistence, Refusal, RunnerId, Side, WinFraction},
 };
 
 use super::*;
 use crate::{
     client::target::{ACCOUNTS_FILE, INFO_FILE, SECRETS_FILE},
-    frontend::fake::{
-        ADA, ADA_TOKEN, Counting, MARKET, OPERATOR_TOKEN, account_summary, audit,
+    frontend::testing::{
+        ADA, ADA_TOKEN, Counting, MARKET, OPERATOR_TOKEN, ORDER,
+        samples::{self, account_summary, audit},
         served::{Served, served},
     },
 };
@@ -52,7 +53,9 @@ async fn run_line_with(served: &Served, token: &str, line: &str, tell: &Tell<'_>
         ..Target::default()
     };
     let data = program.ctl.data.unwrap_or_else(|| "/nowhere".into());
-    execute(&target, &data, program.ctl.command, &Counting::default(), tell).await
+    // Each command draws references of its own.
+    let entropy = Counting(((served.tap.asked() as u64) << 16).into());
+    execute(&target, &data, program.ctl.command, &entropy, tell).await
 }
 
 async fn operator(served: &Served, line: &str) -> Output {
@@ -68,9 +71,9 @@ fn the_command_line_is_consistent() {
 #[tokio::test]
 async fn an_order_goes_out_exactly_as_typed() {
     let served = served().await;
-    let line = "orders place 100000001 --account 7 --runner 2 --lay 12.50 --price 3.5 --persist --reference my-1";
+    let line = "orders place 100001024 --account 7 --runner 2 --lay 12.50 --price 3.5 --persist --reference my-1";
     let output = operator(&served, line).await;
-    let Request::Place { account, market, reference, orders } = served.fake.last().request else { panic!() };
+    let Request::Place { account, market, reference, orders } = served.tap.last().request else { panic!() };
     assert_eq!((account, market, reference.as_str()), (ADA, MARKET, "my-1"));
     let expected = NewOrder {
         runner: RunnerId(2),
@@ -91,9 +94,9 @@ async fn an_order_goes_out_exactly_as_typed() {
 #[tokio::test]
 async fn a_cached_book_is_shown_even_if_the_leader_is_down() {
     let served = served().await;
-    served.fake.answer_next(Err(ApiError::Unavailable));
-    let text = operator(&served, "markets book 100000001 --cached").await.text;
-    assert!(text.starts_with("Market 100000001 (open, change 10, ") && text.contains(" ms old)"), "{text}");
+    served.tap.answer_next(Err(ApiError::Unavailable));
+    let text = operator(&served, "markets book 100001024 --cached").await.text;
+    assert!(text.starts_with("Market 100001024 (open, change ") && text.contains(" ms old)"), "{text}");
 }
 
 #[tokio::test]
@@ -113,9 +116,9 @@ async fn a_calendar_entry_is_added_shown_and_removed() {
 #[tokio::test]
 async fn a_refused_order_fails_the_command() {
     let served = served().await;
-    let output = run_line(&served, ADA_TOKEN, "orders place 100000001 --runner 1 --back 5 --price 1").await.unwrap();
+    let output = run_line(&served, ADA_TOKEN, "orders place 100001024 --runner 1 --back 5 --price 1").await.unwrap();
     assert!(output.failed && output.text.starts_with("Refused: "), "{}", output.text);
-    let error = run_line(&served, ADA_TOKEN, "accounts withdraw 7 5.00").await.unwrap_err();
+    let error = run_line(&served, ADA_TOKEN, "accounts withdraw 7 500.00").await.unwrap_err();
     assert_eq!(error, ClientError::Api(ApiError::Refused(Refusal::InsufficientFunds)));
     assert!(failure(&error).contains(r#""code":"INSUFFICIENT_FUNDS""#));
 }
@@ -126,14 +129,14 @@ async fn a_refused_order_reports_the_violated_limit() {
     for (refusal, order, says) in [
         (Refusal::InvalidOdds, "--back 5 --price 3.51", "Next to it are 3.50 and 3.55."),
         (Refusal::InvalidSize, "--back 0.50 --price 3.50", "A stake of 0.50 is below this market's minimum of 1.00."),
-        (Refusal::EventCap, "--back 5 --price 3.50", "The cap is 0.05 for each account."),
+        (Refusal::EventCap, "--back 5 --price 3.50", "The cap is 5000.00 for each account."),
         (Refusal::MarketCap, "--back 5 --price 3.50", "in this market, or its limit on orders at the starting price."),
         (Refusal::InsufficientFunds, "--back 500 --price 3.50", "Account 7 has 100.00 available."),
     ] {
         let reference = Reference::new("r-1").unwrap();
         let reports = vec![PlaceReport { index: 0, outcome: Err(refusal) }];
-        served.fake.answer_next(Ok(Response::Placed { market: MARKET, reference, reports }));
-        let output = run_line(&served, ADA_TOKEN, &format!("orders place 100000001 --runner 1 {order}")).await.unwrap();
+        served.tap.answer_next(Ok(Response::Placed { market: MARKET, reference, reports }));
+        let output = run_line(&served, ADA_TOKEN, &format!("orders place 100001024 --runner 1 {order}")).await.unwrap();
         assert!(output.failed && output.text.ends_with(&format!("{says} Reference r-1.")), "{}", output.text);
     }
 }
@@ -142,13 +145,13 @@ async fn a_refused_order_reports_the_violated_limit() {
 async fn the_account_list_includes_every_page() {
     let served = served().await;
     let page = vec![account_summary(AccountId(6), "Bob".into()); 1_000];
-    served.fake.answer_next(Ok(Response::Accounts(page)));
+    served.tap.answer_next(Ok(Response::Accounts(page)));
     let output = operator(&served, "accounts list").await;
-    assert_eq!(served.fake.last().request, Request::ListAccounts { after: Some(AccountId(6)), limit: 1_000 });
+    assert_eq!(served.tap.last().request, Request::ListAccounts { after: Some(AccountId(6)), limit: 1_000 });
     assert!(output.text.contains("Bob") && output.text.contains("Ada"), "the first page and the last");
     let json: serde_json::Value = serde_json::from_str(&output.json).unwrap();
-    assert_eq!(json["accounts"].as_array().unwrap().len(), 1_001);
-    served.fake.answer_next(Ok(Response::Accounts(Vec::new())));
+    assert_eq!(json["accounts"].as_array().unwrap().len(), 1_002);
+    served.tap.answer_next(Ok(Response::Accounts(Vec::new())));
     assert!(operator(&served, "accounts list").await.text.contains("accounts create"));
 }
 
@@ -158,7 +161,7 @@ async fn a_start_in_the_past_is_refused() {
     let create = "markets create --name W --runner A --start";
     let error = run_line(&served, OPERATOR_TOKEN, &format!("{create} 2020-02-01T15:00Z")).await.unwrap_err();
     assert!(error.to_string().starts_with("2020-02-01 15:00:00Z has passed, "), "{error}");
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
     operator(&served, &format!("{create} 9999-12-31T15:00Z")).await;
 }
 
@@ -174,15 +177,15 @@ async fn cancel_output_matches_the_outcome() {
             "is being cancelled in its markets; `orders list --account 7`",
         ),
         ("orders cancel --all --account 7", vec![], false, "on its way there is cancelled."),
-        ("orders cancel --all --market 100000001 --account 7", vec![], false, "on its way there is cancelled."),
+        ("orders cancel --all --market 100001024 --account 7", vec![], false, "on its way there is cancelled."),
         (
-            "orders cancel --market 100000001 12345 --account 7",
+            "orders cancel --market 100001024 12345 --account 7",
             vec![unknown],
             false,
             "Order 12345: There is no such order",
         ),
     ] {
-        served.fake.answer_next(Ok(Response::Cancelled { reports, funds_pending }));
+        served.tap.answer_next(Ok(Response::Cancelled { reports, funds_pending }));
         let output = operator(&served, line).await;
         assert!(output.text.contains(says), "{line}: {}", output.text);
         assert_eq!(output.text.contains("No order is"), says.contains("on its way"), "{line}: {}", output.text);
@@ -196,7 +199,7 @@ async fn a_statement_without_lines_says_whether_there_are_any() {
         ("accounts statement 7", "Nothing has moved in account 7 yet."),
         ("accounts statement 7 --before 1", "There are no older lines."),
     ] {
-        served.fake.answer_next(Ok(Response::Statement { lines: Vec::new() }));
+        served.tap.answer_next(Ok(Response::Statement { lines: Vec::new() }));
         let output = operator(&served, line).await;
         assert!(output.text.contains(says), "{line}: {}", output.text);
     }
@@ -230,20 +233,20 @@ async fn every_command_shows_something_and_gives_json() {
         ("cluster token", "Those from before stay valid."),
         ("markets create --name Winner --runner A --runner 7=B --commission 5 --open", "open"),
         ("markets list", "Newmarket"),
-        ("markets show 100000001", "Runner 2"),
-        ("markets show 100000001", "1.00 to 10000000000.00"),
-        ("markets book 100000001", "3.50 × 10.00"),
-        ("markets open 100000001", "14:30"),
-        ("markets suspend 100000001", "14:30"),
-        ("markets in-play 100000001", "14:30"),
-        ("markets settle 100000001 --winner 2", "14:30"),
-        ("markets resettle 100000001 --fraction 1=1/2 --fraction 2=1/2", "14:30"),
-        ("markets void 100000001", "14:30"),
-        ("markets remove-runner 100000001 2 --factor 16.2", "14:30"),
-        ("markets finalise 100000001", "14:30"),
-        ("orders list --account 7 --market 100000001", "3.55"),
-        ("orders cancel --market 100000001 5 --account 7 --reduce 1.00", "cancelled 1.00"),
-        ("cluster status", "→1: 3"),
+        ("markets show 100001024", "Runner 2"),
+        ("markets show 100001024", "1.00 to 10000000000.00"),
+        ("markets book 100001024", "3.00 × 10.00"),
+        ("orders list --account 7 --market 100001024", "3.55"),
+        (&format!("orders cancel --market 100001024 {ORDER} --account 7 --reduce 1.00"), "cancelled 1.00"),
+        ("markets suspend 100001024", "suspended"),
+        ("markets open 100001024", "open"),
+        ("markets in-play 100001024", "14:30"),
+        ("markets settle 100001024 --winner 2", "14:30"),
+        ("markets resettle 100001024 --fraction 1=1/2 --fraction 2=1/2", "14:30"),
+        ("markets finalise 100001024", "14:30"),
+        ("markets remove-runner 100002048 7 --factor 16.2", "Winner"),
+        ("markets void 100002048", "Winner"),
+        ("cluster status", "tested"),
         ("ledger audit", "Every penny is accounted for."),
     ] {
         let output = operator(&served, line).await;
@@ -252,6 +255,8 @@ async fn every_command_shows_something_and_gives_json() {
         assert!(serde_json::from_str::<serde_json::Value>(&output.json).is_ok_and(|json| json.is_object()), "{line}");
         assert!(!output.failed, "{line}");
     }
+    served.tap.answer_next(Ok(Response::Status(Box::new(samples::status()))));
+    assert!(operator(&served, "cluster status").await.text.contains("→1: 3"));
 }
 
 #[tokio::test]
@@ -295,33 +300,33 @@ async fn dev_keeps_the_operators_only_token() {
 #[tokio::test]
 async fn arguments_map_to_request_fields() {
     let served = served().await;
-    operator(&served, "markets settle 100000001 --winner 2").await;
-    let Request::Settle { result, .. } = served.fake.last_write().request else { panic!() };
-    let share = |runner, numerator| (RunnerId(runner), WinFraction { numerator, denominator: 1 });
-    assert_eq!(result, MarketResult::Fractions(vec![share(1, 0), share(2, 1)]));
     operator(&served, "accounts cap 7 --lift").await;
-    assert!(matches!(served.fake.last().request, Request::SetAccountCap { cap: None, .. }));
+    assert!(matches!(served.tap.last_write().request, Request::SetAccountCap { cap: None, .. }));
     operator(&served, "accounts discount 7 25").await;
-    assert!(matches!(served.fake.last().request, Request::SetAccountDiscount { discount_bp: 2_500, .. }));
-    operator(&served, "markets in-play 100000001").await;
-    assert_eq!(served.fake.last().request, Request::TurnInPlay { market: MARKET, bet_delay_s: 5 });
-    operator(&served, "markets remove-runner 100000001 2 --factor 16.2").await;
-    assert!(matches!(served.fake.last_write().request, Request::RemoveRunner { factor: 16_200, .. }));
-    operator(&served, "orders cancel --market 100000001 5 6 --account 7").await;
-    let Request::Cancel { orders, .. } = served.fake.last().request else { panic!() };
+    assert!(matches!(served.tap.last_write().request, Request::SetAccountDiscount { discount_bp: 2_500, .. }));
+    operator(&served, "orders cancel --market 100001024 5 6 --account 7").await;
+    let Request::Cancel { orders, .. } = served.tap.last().request else { panic!() };
     let which: Vec<WhichOrder> = orders.into_iter().map(|order| order.which).collect();
     assert_eq!(which, [WhichOrder::Id(OrderId(5)), WhichOrder::Id(OrderId(6))]);
     operator(&served, "markets create --name W --runner A --runner 1=B --runner C").await;
-    let Request::CreateMarket { definition, .. } = served.fake.last().request else { panic!() };
+    let Request::CreateMarket { definition, .. } = served.tap.last().request else { panic!() };
     let numbers: Vec<u64> = definition.runners.iter().map(|runner| runner.id.0).collect();
     assert_eq!((numbers, definition.min_stake), (vec![2, 1, 3], Minor(100)));
     for (depth, levels) in [("", 1), (" --depth 0", 0)] {
-        let book = operator(&served, &format!("markets book 100000001{depth}")).await;
+        let book = operator(&served, &format!("markets book 100001024{depth}")).await;
         let json: serde_json::Value = serde_json::from_str(&book.json).unwrap();
         assert_eq!(json["runners"][0]["to_back"].as_array().unwrap().len(), levels);
     }
-    let unknown = run_line(&served, OPERATOR_TOKEN, "markets settle 100000001 --winner 9").await.unwrap_err();
+    let unknown = run_line(&served, OPERATOR_TOKEN, "markets settle 100001024 --winner 9").await.unwrap_err();
     assert!(unknown.to_string().contains("no runner 9"), "{unknown}");
+    operator(&served, "markets in-play 100001024").await;
+    assert_eq!(served.tap.last_write().request, Request::TurnInPlay { market: MARKET, bet_delay_s: 5 });
+    operator(&served, "markets settle 100001024 --winner 2").await;
+    let Request::Settle { result, .. } = served.tap.last_write().request else { panic!() };
+    let share = |runner, numerator| (RunnerId(runner), WinFraction { numerator, denominator: 1 });
+    assert_eq!(result, MarketResult::Fractions(vec![share(1, 0), share(2, 1)]));
+    operator(&served, "markets remove-runner 100002048 2 --factor 16.2").await;
+    assert!(matches!(served.tap.last_write().request, Request::RemoveRunner { factor: 16_200, .. }));
 }
 
 #[tokio::test]
@@ -331,7 +336,7 @@ async fn books_that_do_not_add_up_fail_the_command() {
         AuditView { sum: -1, conserved: false, ..audit() },
         AuditView { problems: vec!["Cell 3: margin below exposure.".into()], ..audit() },
     ] {
-        served.fake.answer_next(Ok(Response::Audit(Box::new(broken.clone()))));
+        served.tap.answer_next(Ok(Response::Audit(Box::new(broken.clone()))));
         let output = operator(&served, "ledger audit").await;
         assert!(output.failed && output.text.contains("DO NOT ADD UP"), "{}", output.text);
         let shown = |ledger: &LedgerView| output.text.contains(&ledger.hash);
@@ -343,14 +348,14 @@ async fn books_that_do_not_add_up_fail_the_command() {
 #[test]
 fn mistakes_on_the_command_line_are_explained() {
     for (line, words) in [
-        ("orders place 100000001 --runner 1 --back 10.005 --price 2", "more than 2 digits"),
-        ("orders place 100000001 --runner 1 --back -5 --price 2", "more than 0.00"),
-        ("orders place 100000001 --runner 1 --back 5 --lay 5 --price 2", "cannot be used with"),
-        ("orders place 100000001 --runner 1 --price 2", "--back"),
+        ("orders place 100001024 --runner 1 --back 10.005 --price 2", "more than 2 digits"),
+        ("orders place 100001024 --runner 1 --back -5 --price 2", "more than 0.00"),
+        ("orders place 100001024 --runner 1 --back 5 --lay 5 --price 2", "cannot be used with"),
+        ("orders place 100001024 --runner 1 --price 2", "--back"),
         ("orders place x --runner 1 --back 5 --price 2", "not the number of a market"),
         ("orders cancel 5", "--market"),
-        ("markets settle 100000001", "--winner"),
-        ("markets settle 100000001 --winner 1 --void", "cannot be used with"),
+        ("markets settle 100001024", "--winner"),
+        ("markets settle 100001024 --winner 1 --void", "cannot be used with"),
         ("accounts deposit 7 1e3", "not a number like 12.34"),
         ("accounts deposit 7 -5", "more than 0.00"),
         ("accounts create --name=", "a value is required"),
@@ -367,5 +372,4 @@ fn mistakes_on_the_command_line_are_explained() {
         let error = Program::try_parse_from(std::iter::once("ctl").chain(line.split_whitespace())).unwrap_err();
         assert!(error.to_string().contains(words), "{line}: wanted {words:?} in {error}");
     }
-    assert_eq!(MarketId(100_000_001), MARKET);
 }

@@ -10,7 +10,7 @@ use crate::{
         members::MemberClient,
         target::{Sources, data_dir},
     },
-    protocol::json::cluster::Status,
+    protocol::{endpoints, json::cluster::Status},
     tools::backup::store::Location,
 };
 
@@ -47,7 +47,7 @@ impl Users {
         let urls = (!self.target.is_empty()).then(|| self.target.join(","));
         let targets = Target::all_from_sources(&Sources::of_process(urls.as_deref(), None));
         let targets = targets.map_err(|error| error.to_string())?;
-        let status = async { MemberClient::new(&targets)?.get("").await };
+        let status = async { MemberClient::new(&targets)?.send(endpoints::cluster::CLUSTER).await };
         status.await.map_err(|error| targets[0].explain(error, &data_dir()).to_string())
     }
 }

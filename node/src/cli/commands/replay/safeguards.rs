@@ -7,14 +7,13 @@ use std::{
 };
 
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::{
     client::{
         ClientError, HttpClient, Target,
         target::{INFO_FILE, URL_VARIABLE, data_dir},
     },
-    protocol::json::{payments::PaymentProviders, site::Site},
+    protocol::endpoints,
     tools::replay::play_money::{PlayMoney, Withdrawal},
 };
 
@@ -54,9 +53,9 @@ pub async fn refuse_production(client: &HttpClient, yes: bool) -> Result<(), Cli
     if yes {
         return Ok(());
     }
-    let site: Site = client.get("/v1/site").await?;
-    let providers: PaymentProviders = client.get("/v1/payments/providers").await?;
-    let has_staff = client.get::<Value>("/v1/staff").await.is_ok_and(|list| list["staff"][0].is_object());
+    let site = client.send(endpoints::site::SITE).await?;
+    let providers = client.send(endpoints::payments::PROVIDERS).await?;
+    let has_staff = client.send(endpoints::admin::STAFF).await.is_ok_and(|list| !list.staff.is_empty());
     if !site.is_dev && (has_staff || site.registration.is_some() || providers.deposits.is_some()) {
         return Err(ClientError::Setup(
             "This cluster has staff, registration or a payment provider, so its customers could win the play money. \

@@ -41,7 +41,7 @@ fn an_open_log_and_a_trimmed_journal_exclude_each_other() {
     assert_eq!([TRIM, OPEN].map(|command| run(&mut trimmed, command)), [Verdict::Done, REFUSED]);
     let again = Command::OpenLog { secret: SaltSecret([8; 32]) };
     assert_eq!([OPEN, again, TRIM].map(|command| run(&mut open, command)), [Verdict::Done, Verdict::Done, REFUSED]);
-    assert_eq!((open.ledger_log().secret, open.has_whole_journal()), (Some(SECRET), true));
+    assert_eq!((open.ledger().log().secret, open.has_whole_journal()), (Some(SECRET), true));
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn a_restored_cell_needs_an_epoch_above_all_that_the_backup_knows() {
     assert_eq!([OPEN, reopen(2)].map(|command| run(&mut latest, command)), [Verdict::Done, Verdict::Done]);
     restored.recover(1_000, Some(&latest), &mut Out::new([].into()));
     assert_eq!([OPEN, reopen(2)].map(|command| run(&mut restored, command)), [Verdict::Done, REFUSED]);
-    assert_eq!(restored.ledger_log(), LedgerLog { secret: Some(SECRET), epoch: 2, is_restored: true });
+    assert_eq!(restored.ledger().log(), LedgerLog { secret: Some(SECRET), epoch: 2, is_restored: true });
     assert_eq!(run(&mut restored, reopen(3)), Verdict::Done);
-    assert_eq!(restored.ledger_log(), LedgerLog { secret: Some(SECRET), epoch: 3, is_restored: false });
+    assert_eq!(restored.ledger().log(), LedgerLog { secret: Some(SECRET), epoch: 3, is_restored: false });
 }

@@ -18,24 +18,26 @@ use std::{
 };
 
 use stakehold_actors::api::ApiError;
-use stakehold_raft::backoff::Backoff;
-use stakehold_raft::{seam::Entropy, topology::NodeRole};
+use stakehold_raft::{backoff::Backoff, seam::Entropy, topology::NodeRole};
 use tokio::time::{Instant, sleep};
 
-pub use self::local::{Launch, Site};
 use self::{
     decide::{Size, Step},
     local::LocalNode,
 };
 use crate::{
     client::{ClientError, cluster::is_transient, members::MemberClient},
-    protocol::json::{
-        cluster::Status,
-        forecast::Forecast,
-        members::{Members, NewJoinToken},
-        word,
+    protocol::{
+        endpoints,
+        json::{
+            cluster::Status,
+            members::{Members, NewJoinToken},
+            word,
+        },
     },
 };
+
+pub use self::local::{Launch, Site};
 
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const BACKOFF: Backoff = Backoff::from_ms(1_000, 60_000);
@@ -140,7 +142,7 @@ impl<'a> Autoscaler<'a> {
     async fn read_members(&mut self) -> Result<Members, AutoscaleError> {
         let members = self.client.list().await?;
         if !self.is_verified {
-            let Status { cluster, .. } = self.client.get("").await?;
+            let Status { cluster, .. } = self.client.send(endpoints::cluster::CLUSTER).await?;
             if cluster.is_empty() {
                 return Err(ClientError::Api(ApiError::Unavailable).into());
             }
@@ -165,7 +167,7 @@ impl<'a> Autoscaler<'a> {
     }
 
     async fn resize(&mut self, nodes: &[LocalNode], members: &Members) -> Result<(), AutoscaleError> {
-        let forecast: Forecast = self.client.get("/forecast?minutes=0").await?;
+        let forecast = self.client.send(endpoints::forecast::SHOW.query("minutes", 0)).await?;
         let own: BTreeSet<u16> = nodes.iter().filter_map(|node| node.id).collect();
         for (role, counts, max) in [
             (NodeRole::Storage, forecast.storage, self.limits.storage),
@@ -208,7 +210,7 @@ impl<'a> Autoscaler<'a> {
     async fn remove_one_of(&self, candidates: &[u16]) -> Result<(), AutoscaleError> {
         let mut outcome = Ok(());
         for node in candidates {
-            outcome = self.client.change_state(*node, "decommission", false).await.map(drop);
+            outcome = self.client.change_state(*node, endpoints::members::DECOMMISSION, false).await.map(drop);
             match outcome {
                 Ok(()) => tracing::info!(node, "began to decommission a node"),
                 Err(ClientError::Api(ApiError::Invalid(_))) => continue,

@@ -9,7 +9,10 @@ pub mod store;
 
 use std::{sync::Arc, time::Duration};
 
-use stakehold_actors::domain::{cell::Cell, past::format};
+use stakehold_actors::{
+    domain::{cell::Cell, past::format},
+    shell::kernel::machines,
+};
 use stakehold_raft::{
     CellId,
     backup::{BackupError, Catalog, Progress, Shipper, ShipperConfig, Store},
@@ -21,10 +24,9 @@ use self::source::HttpSource;
 use crate::{
     client::{ClientError, Target, members::MemberClient},
     identity::ClusterId,
-    protocol::json::cluster::Status,
+    protocol::{endpoints, json::cluster::Status},
     sys::world::SystemEntropy,
 };
-use stakehold_actors::shell::kernel::machines;
 
 /// Time between checks for members that have joined or left.
 const MEMBERS_EVERY: Duration = Duration::from_secs(2);
@@ -79,7 +81,7 @@ pub async fn ship(targets: &[Target], store: Arc<dyn Store>, options: ShipOption
 }
 
 async fn is_encrypted(members: &MemberClient) -> Result<bool, ClientError> {
-    let status: Status = members.get("").await?;
+    let status: Status = members.send(endpoints::cluster::CLUSTER).await?;
     Ok(status.nodes.iter().flat_map(|node| &node.encryption).any(|encryption| encryption.key.is_some()))
 }
 

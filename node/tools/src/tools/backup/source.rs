@@ -7,10 +7,12 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use hyper::Method;
 use stakehold_raft::{NodeId, backup::Source, topology::NodeRole};
 
-use crate::client::{ClientError, HttpClient, members::MemberClient};
+use crate::{
+    client::{ClientError, HttpClient, members::MemberClient},
+    protocol::endpoints::{self, Prepared},
+};
 
 #[derive(Default)]
 pub(super) struct HttpSource(Mutex<BTreeMap<NodeId, HttpClient>>);
@@ -41,7 +43,8 @@ impl Source for HttpSource {
         let client = self.clients().get(&node).cloned();
         Box::pin(async move {
             let client = client.ok_or("it has left the cluster")?;
-            let response = client.exchange(Method::POST, "/v1/cluster/backup/pull", request).await;
+            let Prepared { method, path, .. } = endpoints::backup::PULL.at(());
+            let response = client.exchange(method, &path, request).await;
             response.map_err(|error| error.to_string().trim_end_matches('.').into())
         })
     }

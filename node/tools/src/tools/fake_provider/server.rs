@@ -37,7 +37,7 @@ use super::{Books, checkout};
 use crate::{
     identity::pki,
     protocol::{
-        json,
+        endpoints, json,
         payments::{
             generic::{Order, Record, Status},
             signature::WebhookKey,
@@ -247,7 +247,8 @@ impl Shared {
         let (id, time) = (format!("msg_{:016x}", SystemEntropy.next_u64()), now / 1_000);
         let signature = format!("v1,{}", self.webhook_key.sign(&format!("{id}.{time}"), &body));
         for node in nodes {
-            let request = client.post(format!("{node}/v1/payments/webhooks/generic")).body(body.clone());
+            let path = endpoints::payments::GENERIC_WEBHOOK.description.path;
+            let request = client.post(format!("{node}{path}")).body(body.clone());
             let request = request.header("webhook-id", &id).header("webhook-timestamp", time);
             if request
                 .header("webhook-signature", &signature)

@@ -10,7 +10,8 @@ use std::{
 
 use bytes::Bytes;
 use futures::{StreamExt as _, stream};
-use hyper::{Method, StatusCode};
+use hyper::StatusCode;
+use serde::de::DeserializeOwned;
 use stakehold_actors::{
     api::{LedgerView, Request, Response},
     domain::{records::Record, types::decimals::Decimals},
@@ -22,11 +23,12 @@ use super::export::{CellFiles, DECIMALS, MANIFEST, Manifest, VERSION};
 use crate::{
     client::{ClientError, HttpClient, rest, unexpected},
     protocol::{
+        endpoints::{NoBody, Prepared, ledger_log},
         json::log::{LogState, LogStatus},
         log::{
             checkpoint::Checkpoint,
             leaf,
-            tree::{TILE_WIDTH, Tree},
+            tree::{TILE_WIDTH, TilePath, Tree},
         },
     },
     sys::files,
@@ -38,10 +40,10 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const BUNDLES_IN_FLIGHT: usize = 4;
 
 /// A `GET` that is repeated while the cluster asks for that.
-pub async fn get(client: &HttpClient, path: &str) -> Result<Bytes, ClientError> {
+async fn get<A>(client: &HttpClient, request: Prepared<NoBody, A>) -> Result<Bytes, ClientError> {
     let until = Instant::now() + PATIENCE;
     loop {
-        match client.round_trip(Method::GET, path, Bytes::new()).await? {
+        match client.round_trip(request.method.clone(), &request.path, Bytes::new()).await? {
             (StatusCode::OK, body) => return Ok(body),
             (StatusCode::SERVICE_UNAVAILABLE, _) if Instant::now() < until => sleep(RETRY_PAUSE).await,
             (status, body) => return Err(rest::failure(status.as_u16(), &body)),
@@ -49,13 +51,18 @@ pub async fn get(client: &HttpClient, path: &str) -> Result<Bytes, ClientError> 
     }
 }
 
+/// Reads a JSON answer, and repeats the request while the cluster asks for that.
+pub async fn read<A: DeserializeOwned>(client: &HttpClient, request: Prepared<NoBody, A>) -> Result<A, ClientError> {
+    rest::read(&get(client, request).await?)
+}
+
 pub async fn status(client: &HttpClient) -> Result<LogStatus, ClientError> {
-    rest::read(&get(client, "/v1/log").await?)
+    read(client, ledger_log::STATUS.into()).await
 }
 
 /// Checks no signature.
 pub async fn checkpoint(client: &HttpClient, cell: CellId) -> Result<Checkpoint, ClientError> {
-    let note = get(client, &format!("/v1/log/{}/checkpoint", cell.0)).await?;
+    let note = get(client, ledger_log::CHECKPOINT.at(cell)).await?;
     let checkpoint = Checkpoint::parse(&String::from_utf8_lossy(&note));
     checkpoint.map_err(|why| ClientError::Protocol(format!("The checkpoint of {cell} {why}.")))
 }
@@ -137,9 +144,8 @@ async fn save_cell(
     let create = |path| File::create_new(path).map(BufWriter::new).map_err(&failed);
     let (mut leaves, mut hashes) = (create(files.leaves())?, create(files.hashes())?);
     let fetch = async |tile: u64| {
-        let width = checkpoint.size - tile * TILE_WIDTH;
-        let partial = if width < TILE_WIDTH { format!(".p/{width}") } else { String::new() };
-        get(client, &format!("/v1/log/{}/tile/entries/{tile}{partial}", cell.0)).await
+        let width = TILE_WIDTH.min(checkpoint.size - tile * TILE_WIDTH);
+        get(client, ledger_log::ENTRIES.at((cell, TilePath { number: tile, width }))).await
     };
     let mut bundles = stream::iter(0..checkpoint.size.div_ceil(TILE_WIDTH)).map(fetch).buffered(BUNDLES_IN_FLIGHT);
     let (mut tree, mut cuts) = (Tree::default(), BTreeMap::new());
@@ -149,7 +155,7 @@ async fn save_cell(
             let (index, hash) = (tree.size(), tlog_tiles::record_hash(leaf.as_bytes()));
             leaves.write_all(leaf.as_bytes()).and_then(|()| hashes.write_all(&hash.0)).map_err(&failed)?;
             if leaf::is_detached(leaf) {
-                let record = get(client, &format!("/v1/log/{}/records/{index}", cell.0)).await?;
+                let record = get(client, ledger_log::RECORD.at((cell, index))).await?;
                 fs::create_dir_all(files.0.join("records")).map_err(&failed)?;
                 files::create(&files.record(index), &record, files::PUBLIC).map_err(&failed)?;
             } else if leaf.split(' ').nth(2) == Some("cut")

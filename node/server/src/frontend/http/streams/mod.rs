@@ -14,7 +14,10 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 
 use self::combined::{Combined, Resume};
-use super::{input::Query, reply::Reply, sse, sse::Source};
+use super::{
+    reply::Reply,
+    sse::{self, Source},
+};
 use crate::{
     frontend::service::{
         Api, RequestContext,
@@ -22,6 +25,7 @@ use crate::{
         follow::{FeedItem, follow},
     },
     protocol::{
+        endpoints::Query,
         events::{EventsError, Selection},
         json::{TrimmedBody, TrimmedDetail, streams::FeedImage},
         problem::Problem,

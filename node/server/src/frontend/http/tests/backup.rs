@@ -6,7 +6,7 @@ use super::{
     raw::{ask, request, send},
     served,
 };
-use crate::frontend::fake::{ADA_TOKEN, OPERATOR_TOKEN, backup::OLD_CLUSTER};
+use crate::frontend::testing::{ADA_TOKEN, OPERATOR_TOKEN, backup::OLD_CLUSTER};
 
 #[tokio::test]
 async fn resuming_takes_the_operator_and_the_id_of_the_old_cluster() {

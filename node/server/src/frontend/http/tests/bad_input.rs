@@ -14,11 +14,11 @@ use super::{
     served, served_with,
 };
 use crate::frontend::{
-    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, account_view, new_account_token},
     service::limits::Limits,
+    testing::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, ORDER, samples::account_view},
 };
 
-const PLACE: &str = "/v1/markets/100000001/orders";
+const PLACE: &str = "/v1/markets/100001024/orders";
 const BET: &str = r#"{"runner":1,"side":"BACK","price":350,"size":1000}"#;
 
 #[tokio::test]
@@ -70,7 +70,7 @@ async fn malformed_requests_are_explained_and_never_reach_the_backend() {
         ("GET", "/v1/orders?open=2", "", &["`open`", "0 (all)"]),
         ("GET", "/v1/orders?limit=0", "", &["`limit`", "at least 1"]),
         ("GET", "/v1/accounts/7/statement?limit=0", "", &["`limit`"]),
-        ("POST", "/v1/markets/100000001/orders/cancel", r#"{"orders":[{}]}"#, &["`order` or a `reference`"]),
+        ("POST", "/v1/markets/100001024/orders/cancel", r#"{"orders":[{}]}"#, &["`order` or a `reference`"]),
     ];
     for (method, path, body, words) in cases {
         let answer = ask(served.address, method, path, ADA_TOKEN, body).await;
@@ -79,7 +79,7 @@ async fn malformed_requests_are_explained_and_never_reach_the_backend() {
             assert!(answer.message().contains(word), "{body}: wanted {word:?} in {:?}", answer.message());
         }
     }
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
@@ -104,7 +104,7 @@ async fn new_accounts_and_markets_are_bounds_checked() {
         assert_eq!((answer.status, answer.code().as_str()), (400, "INVALID"), "{body}: {}", answer.body);
         assert!(answer.message().starts_with(sentence), "{body}: {}", answer.message());
     }
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
@@ -116,13 +116,13 @@ async fn a_winner_is_named_once() {
         assert_eq!((answer.status, answer.code().as_str()), (422, "INVALID_RESULT"), "{}", answer.body);
         assert_eq!(answer.message(), "`winners` names runner 2 twice; name each winner once.");
     }
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
 async fn the_insufficient_funds_message_fits_a_withdrawal() {
     let served = served().await;
-    let answer = ask(served.address, "POST", "/v1/accounts/7/withdraw", ADA_TOKEN, r#"{"amount":1000}"#).await;
+    let answer = ask(served.address, "POST", "/v1/accounts/7/withdraw", ADA_TOKEN, r#"{"amount":20000}"#).await;
     assert_eq!((answer.status, answer.code().as_str()), (422, "INSUFFICIENT_FUNDS"));
     assert!(answer.message().starts_with("The wallet has less available than this takes"), "{}", answer.message());
 }
@@ -141,14 +141,14 @@ async fn the_operator_must_name_the_account() {
     )
     .await;
     assert_eq!(answer.status, 200, "{}", answer.body);
-    let Request::Place { account, .. } = served.fake.last().request else { panic!() };
-    assert_eq!((account, served.fake.last().principal), (ADA, Principal::Operator));
+    let Request::Place { account, .. } = served.tap.last().request else { panic!() };
+    assert_eq!((account, served.tap.last().principal), (ADA, Principal::Operator));
 }
 
 #[tokio::test]
 async fn a_token_accesses_only_its_own_account() {
     let served = served().await;
-    let bob = new_account_token(&served.fake, AccountId(8));
+    let bob = served.tap.new_token(AccountId(8)).await;
     let swapped = ADA_TOKEN.replace("sh_acct_7_", "sh_acct_8_");
     let wrong = format!("sh_op_{}", "f".repeat(64));
     for token in [None, Some("x"), Some(&*swapped), Some(&*wrong), Some("sh_op_")] {
@@ -175,14 +175,14 @@ async fn a_token_accesses_only_its_own_account() {
         ("POST", "/v1/orders/cancel-all", r#"{"account":7}"#),
         ("POST", "/v1/heartbeat", r#"{"account":7,"timeout_ms":1}"#),
         ("POST", PLACE, for_ada),
-        ("POST", "/v1/markets/100000001/orders/cancel", r#"{"account":7,"orders":[{"order":1}]}"#),
-        ("DELETE", "/v1/markets/100000001/orders/1?account=7", ""),
-        ("POST", "/v1/markets/100000001/orders/1/replace", r#"{"account":7,"price":350}"#),
-        ("PUT", "/v1/markets/100000001/orders/1/persistence", r#"{"account":7,"persistence":"LAPSE"}"#),
+        ("POST", "/v1/markets/100001024/orders/cancel", r#"{"account":7,"orders":[{"order":1}]}"#),
+        ("DELETE", "/v1/markets/100001024/orders/1?account=7", ""),
+        ("POST", "/v1/markets/100001024/orders/1/replace", r#"{"account":7,"price":350}"#),
+        ("PUT", "/v1/markets/100001024/orders/1/persistence", r#"{"account":7,"persistence":"LAPSE"}"#),
         ("POST", "/v1/markets", "{}"),
-        ("POST", "/v1/markets/100000001/open", ""),
-        ("POST", "/v1/markets/100000001/settle", r#"{"winners":[1]}"#),
-        ("POST", "/v1/markets/100000001/void", ""),
+        ("POST", "/v1/markets/100001024/open", ""),
+        ("POST", "/v1/markets/100001024/settle", r#"{"winners":[1]}"#),
+        ("POST", "/v1/markets/100001024/void", ""),
         ("GET", "/v1/cluster", ""),
         ("GET", "/v1/audit", ""),
     ];
@@ -190,7 +190,7 @@ async fn a_token_accesses_only_its_own_account() {
         let answer = ask(served.address, method, path, &bob, body).await;
         assert_eq!((answer.status, answer.code().as_str()), (403, "FORBIDDEN"), "{method} {path}: {}", answer.body);
     }
-    assert_eq!(served.fake.asked(), 0, "nothing of it reached the backend");
+    assert_eq!(served.tap.asked(), 0, "nothing of it reached the backend");
 }
 
 #[tokio::test]
@@ -224,8 +224,7 @@ async fn an_off_ladder_price_gets_the_nearest_ticks() {
     let answer = ask(served.address, "POST", PLACE, ADA_TOKEN, &BET.replace("350", "7")).await;
     assert_eq!((answer.status, answer.code().as_str()), (422, "INVALID_ODDS"));
     assert!(answer.message().ends_with(" The lowest is 1.01."), "{}", answer.message());
-    served.fake.answer_next(Err(ApiError::Refused(Refusal::InvalidOdds)));
-    let answer = ask(served.address, "POST", &format!("{PLACE}/1/replace"), ADA_TOKEN, r#"{"price":351}"#).await;
+    let answer = ask(served.address, "POST", &format!("{PLACE}/{ORDER}/replace"), ADA_TOKEN, r#"{"price":351}"#).await;
     assert!(answer.message().ends_with(" Next to it are 3.50 and 3.55."), "{}", answer.message());
 }
 
@@ -250,7 +249,7 @@ async fn every_way_a_call_can_fail_has_its_status() {
         (ApiError::DiskFull { retry_after_ms: 1000 }, 507, "DISK_FULL"),
     ];
     for (error, status, code) in cases {
-        served.fake.answer_next(Err(error.clone()));
+        served.tap.answer_next(Err(error.clone()));
         let answer = ask(served.address, "POST", PLACE, ADA_TOKEN, BET).await;
         assert_eq!((answer.status, answer.code().as_str()), (status, code), "{error:?}");
         assert!(answer.json()["error"]["reference"].as_str().unwrap().starts_with("auto-"), "{error:?}");
@@ -271,7 +270,7 @@ async fn a_hundred_megabytes_are_refused_before_they_are_read() {
     let answer = send(served.address, head.as_bytes()).await;
     assert_eq!((answer.status, answer.code().as_str()), (413, "BODY_TOO_LARGE"));
     assert_eq!(answer.header("connection"), Some("close"));
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
@@ -349,22 +348,23 @@ async fn a_rate_limited_account_gets_a_retry_delay() {
     assert_eq!((answer.status, answer.code().as_str()), (429, "TOO_MANY_REQUESTS"));
     assert_eq!(answer.json()["error"]["retry_after_ms"], 100);
     assert_eq!(answer.header("retry-after"), Some("1"));
-    let bob = new_account_token(&served.fake, AccountId(8));
+    let bob = served.tap.new_token(AccountId(8)).await;
     assert_eq!(ask(served.address, "GET", "/v1/markets", &bob, "").await.status, 200);
     assert_eq!(ask(served.address, "GET", "/v1/markets", OPERATOR_TOKEN, "").await.status, 200);
     // Setting the wall clock back does not delay the refill.
     served.clock.set_to_ms.fetch_sub(3_600_000, std::sync::atomic::Ordering::Relaxed);
     served.clock.passed_ms.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
+    served.tap.answer_next(Ok(Response::Markets(Vec::new())));
     assert_eq!(ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await.status, 200);
 }
 
 #[tokio::test]
 async fn too_much_in_flight_is_a_quick_503() {
     let served = served_with(Limits { in_flight_max: 1, connections_max: 3, ..Limits::default() }).await;
-    served.fake.hold(true);
+    served.tap.hold(true);
     let mut first = TcpStream::connect(served.address).await.unwrap();
     first.write_all(&request("POST", PLACE, Some(ADA_TOKEN), BET)).await.unwrap();
-    while served.fake.asked() == 0 {
+    while served.tap.asked() == 0 {
         tokio::task::yield_now().await;
     }
     let answer = ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await;
@@ -372,7 +372,7 @@ async fn too_much_in_flight_is_a_quick_503() {
     assert_eq!(answer.header("retry-after"), Some("1"));
     let health = send(served.address, &request("GET", "/livez", None, "")).await;
     assert_eq!(health.status, 200, "health is answered all the same");
-    served.fake.hold(false);
+    served.tap.hold(false);
     assert_eq!(read(&mut first).await.status, 200);
 }
 
@@ -388,7 +388,7 @@ async fn bodies_may_not_fill_the_memory() {
 #[tokio::test]
 async fn a_long_answer_arrives_whole() {
     let served = served().await;
-    served.fake.answer_next(Ok(Response::Account(account_view(ADA, "x".repeat(200_000)))));
+    served.tap.answer_next(Ok(Response::Account(account_view(ADA, "x".repeat(200_000)))));
     let answer = ask(served.address, "GET", "/v1/accounts/7", ADA_TOKEN, "").await;
     assert_eq!(answer.json()["name"].as_str().map(str::len), Some(200_000));
 }
@@ -416,15 +416,15 @@ async fn a_request_id_goes_in_and_out_and_to_the_backend() {
     };
     let answer = send(served.address, text("00000000000000ff").as_bytes()).await;
     assert_eq!(answer.header("x-request-id"), Some("00000000000000ff"));
-    assert_eq!(served.fake.last().request_id, 255);
+    assert_eq!(served.tap.last().request_id, 255);
     let answer = send(served.address, text("my-trace").as_bytes()).await;
     assert_eq!(answer.header("x-request-id"), Some("my-trace"));
-    let by_name = served.fake.last().request_id;
+    let by_name = served.tap.last().request_id;
     send(served.address, text("my-trace").as_bytes()).await;
-    assert_eq!(served.fake.last().request_id, by_name);
+    assert_eq!(served.tap.last().request_id, by_name);
     let answer = ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await;
-    assert_eq!(answer.header("x-request-id"), Some(&*RequestId(served.fake.last().request_id).to_string()));
-    assert_eq!(served.fake.last().good_until, 1_700_000_010_000);
+    assert_eq!(answer.header("x-request-id"), Some(&*RequestId(served.tap.last().request_id).to_string()));
+    assert_eq!(served.tap.last().good_until, 1_700_000_010_000);
 }
 
 #[tokio::test]
@@ -446,11 +446,9 @@ async fn two_bets_of_one_trace_do_not_share_a_reference() {
 async fn amounts_are_validated_by_the_backend() {
     let served = served().await;
     let body = r#"{"amount":-5,"reference":"w"}"#;
-    served.fake.answer_next(Ok(Response::Done));
-    ask(served.address, "POST", "/v1/accounts/7/withdraw", ADA_TOKEN, body).await;
-    let Request::Withdraw { amount, .. } = served.fake.last().request else { panic!() };
+    assert_eq!(ask(served.address, "POST", "/v1/accounts/7/withdraw", ADA_TOKEN, body).await.code(), "INVALID_AMOUNT");
+    let Request::Withdraw { amount, .. } = served.tap.last().request else { panic!() };
     assert_eq!(amount, Minor(-5));
-    let answer = ask(served.address, "GET", "/v1/markets/100000002", ADA_TOKEN, "").await;
+    let answer = ask(served.address, "GET", "/v1/markets/100002048", ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (404, "UNKNOWN_MARKET"));
-    assert_eq!(MARKET.0, 100_000_001);
 }

@@ -10,8 +10,11 @@ use stakehold_actors::{
 
 use super::{raw::ask, served, served_with};
 use crate::frontend::{
-    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, order_view, samples},
     service::limits::Limits,
+    testing::{
+        ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN,
+        samples::{self, order_view},
+    },
 };
 
 #[tokio::test]
@@ -67,28 +70,28 @@ async fn bad_input_names_its_cause_and_reaches_no_backend() {
     for (field, cause) in [("order_ref", "each of the `orders`"), ("strategy_ref", "at most 15")] {
         refused("POST", "markets/1/orders", &format!(r#"{{{orders},"{field}":"0123456789abcdef"}}"#), cause).await;
     }
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
 async fn a_plain_read_takes_one_request() {
     let served = served().await;
     for (path, request) in [
-        ("/v1/markets/100000001/book", Request::Book { market: MARKET }),
+        ("/v1/markets/100001024/book", Request::Book { market: MARKET }),
         ("/v1/accounts/ME/", Request::GetAccount { account: ADA }),
     ] {
         assert_eq!(ask(served.address, "GET", path, ADA_TOKEN, "").await.status, 200);
-        assert_eq!(served.fake.last().request, request);
+        assert_eq!(served.tap.last().request, request);
     }
-    assert_eq!(served.fake.asked(), 2);
+    assert_eq!(served.tap.asked(), 2);
 }
 
 #[tokio::test]
 async fn every_page_of_an_accounts_orders_keeps_its_details() {
     let served = served().await;
     let page = (1..=1_000).map(|id| OrderView { order: OrderId(id), ..order_view() });
-    served.fake.answer_next(Ok(Response::Orders(page.collect())));
-    let list = ask(served.address, "GET", "/v1/orders?market=100000001", ADA_TOKEN, "").await.json();
+    served.tap.answer_next(Ok(Response::Orders(page.collect())));
+    let list = ask(served.address, "GET", "/v1/orders?market=100001024", ADA_TOKEN, "").await.json();
     assert_eq!(list["orders"].as_array().unwrap().iter().filter(|order| order["order_ref"] == "o-1").count(), 1_001);
 }
 
@@ -96,7 +99,7 @@ async fn every_page_of_an_accounts_orders_keeps_its_details() {
 async fn costly_market_data_delays_only_more_of_it() {
     let served = served_with(Limits { account_burst: 5, ..Limits::default() }).await;
     let trades = samples::trades().trades.repeat(1_000);
-    served.fake.answer_next(Ok(Response::Trades(TradesPage { trades, ..samples::trades() })));
+    served.tap.answer_next(Ok(Response::Trades(TradesPage { trades, ..samples::trades() })));
     for (route, status) in [("trades", 200), ("traded", 429), ("book?depth=3", 200), ("orders", 200)] {
         let answer = ask(served.address, "GET", &format!("/v1/markets/{MARKET}/{route}"), ADA_TOKEN, "").await;
         assert_eq!(answer.status, status, "{route}");

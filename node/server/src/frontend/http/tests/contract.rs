@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use stakehold_actors::{
-    api::{Request, Response},
+    api::{Request, Response, sportsbook::BookResponse},
     domain::{
         deadlines::MAX_HEARTBEAT_MS,
         market::BET_DELAY_MAX_S,
@@ -14,16 +14,25 @@ use stakehold_actors::{
 };
 
 use super::{
-    feeds::{Follower, deltas},
+    error_codes::operation_of,
+    feeds::{Follower, deltas, scripted},
     raw::{ask, request, send},
     served,
 };
 use crate::{
+    client::rest,
     frontend::{
-        fake::{ADA_TOKEN, OPERATOR_TOKEN, account_view},
-        http::routes::{Answer, ROUTES},
+        client_tests,
+        testing::{
+            ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN,
+            samples::{self, account_view, sportsbook},
+        },
     },
-    protocol::{bounds, json::books::FeedEvent},
+    protocol::{
+        bounds,
+        endpoints::{Answer, ROUTES},
+        json::books::FeedEvent,
+    },
 };
 
 /// Validates a value against a schema. The error locates the mismatch.
@@ -115,7 +124,7 @@ pub(super) fn body(name: &str) -> Value {
         "amend_orders" => json!({"account": 7, "orders": [{"order": 1, "persistence": "MARKET_ON_CLOSE"}]}),
         "replace" => json!({"account": 7, "price": 360}),
         "persistence" => json!({"account": 7, "persistence": "PERSIST"}),
-        "cancel_all" => json!({"account": 7, "market": 100_000_001}),
+        "cancel_all" => json!({"account": 7, "market": 100_001_024}),
         "heartbeat" => json!({"account": 7, "timeout_ms": 5000}),
         "create_market" => {
             json!({"event": 1, "name": "Winner", "runners": [{"id": 1, "name": "A"}, {"id": 2, "name": "B"}]})
@@ -134,7 +143,7 @@ pub(super) fn body(name: &str) -> Value {
         "void" => json!({"reference": "v-1"}),
         "remove_runner" => json!({"runner": 2, "factor": 20000}),
         "create_account" => json!({"name": "Bob"}),
-        "deposit" | "withdraw" | "begin_deposit" | "request_withdrawal" => json!({"amount": 1000, "reference": "d-1"}),
+        "deposit" | "withdraw" | "begin_deposit" | "request_withdrawal" => json!({"amount": 1000, "reference": name}),
         "log_in" => json!({"user": "nobody", "password": "long enough"}),
         "present_factor" => json!({"ticket": "unknown", "code": "123456"}),
         "redeem_reset_code" => json!({"code": "unknown", "password": "long enough"}),
@@ -167,7 +176,7 @@ pub(super) fn body(name: &str) -> Value {
         "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
         "set_match_odds" => {
             let mut odds = body("set_odds");
-            odds["market"] = 100_000_001.into();
+            odds["market"] = 100_001_024.into();
             json!({"markets": [odds]})
         }
         "set_commission" => json!({"commission_bp": 200}),
@@ -180,18 +189,46 @@ pub(super) fn body(name: &str) -> Value {
         "reopen_log" => json!({"epoch": 1}),
         "dismiss_lost_withdrawal" => json!({"reference": "w-1"}),
         "report_backup" => json!({"restorable_at": 1_700_000_000_000_u64}),
-        "resume" => json!({"stopped": crate::frontend::fake::backup::OLD_CLUSTER}),
+        "resume" => json!({"stopped": crate::frontend::testing::backup::OLD_CLUSTER}),
         _ => json!({}),
     }
 }
 
+/// For the routes that need more than the tested exchange has, such as a match, an offer or a payment provider.
+fn sample_in_place_of_refusal(name: &str) -> Option<Response> {
+    Some(match name {
+        "place_batch" => Response::Batch(Ok(vec![samples::order_view()])),
+        "reconcile" | "resettle" | "finalise" => Response::Market(samples::market_view().into()),
+        "cash_out_quote" => Response::CashOutQuote(samples::cash_out_quote()),
+        "cash_out" => Response::CashedOut(samples::cashed_out()),
+        "place_ticket" | "ticket" => BookResponse::Ticket(sportsbook::ticket(ADA)).into(),
+        "set_odds" => BookResponse::Odds(sportsbook::odds()).into(),
+        "set_match_odds" => BookResponse::AllOdds(samples::page(sportsbook::odds(), MARKET)).into(),
+        "score" | "abandon" | "set_teams" | "set_commission" => Response::Match(samples::match_view().into()),
+        "confirm_limits" | "request_return" => Response::Protection(samples::protection(ADA)),
+        "begin_deposit"
+        | "request_withdrawal"
+        | "payment"
+        | "approve_withdrawal"
+        | "reject_withdrawal"
+        | "claim_withdrawal"
+        | "release_withdrawal"
+        | "mark_withdrawal_paid" => Response::Payment(samples::payment().into()),
+        _ => return None,
+    })
+}
+
 #[tokio::test]
 async fn every_route_answers_as_the_document_says() {
-    let served = served().await;
-    let document = send(served.address, &request("GET", "/openapi.json", None, "")).await.json();
+    let shared = served().await;
+    let document = send(shared.address, &request("GET", "/openapi.json", None, "")).await.json();
     assert_eq!(document["openapi"], "3.1.0");
     let mut driven = 0;
-    for route in ROUTES {
+    for route in ROUTES.iter() {
+        // An operation on the market or its event would change what the next one finds.
+        let is_on_market = route.method != "GET" && ["{market}", "{event}"].iter().any(|id| route.path.contains(id));
+        let own = if is_on_market { Some(served().await) } else { None };
+        let served = own.as_ref().unwrap_or(&shared);
         let operation = &document["paths"][route.path][route.method.as_str().to_lowercase()];
         assert_eq!(operation["operationId"], route.name, "{} {}", route.method, route.path);
         let Answer::Json(status, _) = route.answer else { continue };
@@ -207,22 +244,24 @@ async fn every_route_answers_as_the_document_says() {
         };
         let body = body(route.name);
         let text = if route.body.is_some() { body.to_string() } else { String::new() };
+        if let Some(sample) = sample_in_place_of_refusal(route.name) {
+            served.tap.answer_next(Ok(sample));
+        }
+        let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
         if let Some(schema) = operation["requestBody"]["content"]["application/json"].get("schema") {
             check(&document, schema, &body, route.name).unwrap();
             let nothing = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, "").await;
             let needed = operation["requestBody"]["required"] == json!(true);
             assert_eq!(nothing.body.contains("missing field"), needed, "{}: {}", route.name, nothing.body);
         }
-        let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
         let expected = match route.name {
-            "withdraw" => 422,
-            // The fake has no payment provider.
+            // The exchange has no payment provider.
             "reconcile_payments" | "stripe_webhook" | "generic_webhook" => 409,
             "correct" | "preview_correction" => 404,
             "remove_calendar_entry" => 404,
-            // The fake has no ledger log.
+            // The node has no ledger log.
             "receipt" | "ticket_receipt" | "log_status" | "reopen_log" => 404,
-            // The fake offers the public nothing.
+            // The node offers the public nothing.
             "public_markets" | "register" | "confirm_registration" | "ask_for_recovery" => 404,
             "identity_webhook" => 401,
             "prepare_founding" | "commit_founding" | "log_in" | "present_factor" | "redeem_reset_code" => 401,
@@ -231,9 +270,8 @@ async fn every_route_answers_as_the_document_says() {
             name if ["_enrolment", "remove_factor", "_codes"].iter().any(|end| name.ends_with(end)) => 403,
             "end_session" | "feed_heartbeat" | "confirm_key" => 400,
             "dismiss_lost_withdrawal" => 404,
-            // The fake keeps its market outside its cell.
-            "dismiss_news" => 409,
-            "confirm_result" => 404,
+            // No result is pending.
+            "confirm_result" => 409,
             // `case` comes before `open_case`.
             "approve" | "reject" | "case" | "revoke_service_key" => 404,
             _ if route.path.contains("{staff}") => 404,
@@ -246,6 +284,22 @@ async fn every_route_answers_as_the_document_says() {
         driven += 1;
     }
     assert!(driven >= 42, "only {driven} routes");
+}
+
+/// The exchange's own answers leave most optional fields out.
+#[tokio::test]
+async fn every_sample_answer_is_as_the_document_says() {
+    let served = served().await;
+    let document = send(served.address, &request("GET", "/openapi.json", None, "")).await.json();
+    for (call, response) in client_tests::answers() {
+        let rest::Outgoing { method, path, body, .. } = rest::outgoing(call);
+        served.tap.answer_next(Ok(response));
+        let answer = ask(served.address, method.as_str(), &path, OPERATOR_TOKEN, str::from_utf8(&body).unwrap()).await;
+        assert!(answer.status < 300, "{path}: {}", answer.body);
+        let responses = &operation_of(format!("{method} {path}").as_bytes()).unwrap()["responses"];
+        let schema = &responses[answer.status.to_string()]["content"]["application/json"]["schema"];
+        check(&document, schema, &answer.json(), &path).unwrap();
+    }
 }
 
 /// An event as the document describes it: its lines as fields, its `data` read as JSON.
@@ -263,7 +317,7 @@ fn event(text: &str) -> Option<Value> {
 
 #[tokio::test]
 async fn a_feeds_events_are_as_the_document_says() {
-    let served = served().await;
+    let served = scripted().await;
     let document = send(served.address, &request("GET", "/openapi.json", None, "")).await.json();
     let operation = &document["paths"]["/v1/markets/{market}/feed"]["get"];
     let schema = &operation["responses"]["200"]["content"]["text/event-stream"]["schema"];
@@ -273,7 +327,7 @@ async fn a_feeds_events_are_as_the_document_says() {
     }
     let pushed = deltas(20);
     for delta in &pushed {
-        served.fake.push(delta.clone());
+        served.tap.scripted_feed().push(delta.clone());
     }
     while !follower.text.contains("id: 30\n") || !follower.text.ends_with("\n\n") {
         follower.more().await;
@@ -302,7 +356,7 @@ async fn the_document_knows_every_header_that_is_read_and_sent() {
     for path in [parameter, header] {
         assert_eq!(document.pointer(&path[1..]).unwrap()["schema"]["type"], "string", "{path}");
     }
-    for route in ROUTES {
+    for route in ROUTES.iter() {
         let operation = &document["paths"][route.path][route.method.as_str().to_lowercase()];
         let parameters = operation["parameters"].as_array().unwrap();
         assert!(parameters.iter().any(|p| p["$ref"] == parameter), "{}", route.name);
@@ -347,7 +401,7 @@ async fn the_schema_validator_detects_mismatches() {
     let served = served().await;
     let document = send(served.address, &request("GET", "/openapi.json", None, "")).await.json();
     let schema = json!({"$ref": "#/components/schemas/Book"});
-    let good = ask(served.address, "GET", "/v1/markets/100000001/book", OPERATOR_TOKEN, "").await.json();
+    let good = ask(served.address, "GET", "/v1/markets/100001024/book", OPERATOR_TOKEN, "").await.json();
     check(&document, &schema, &good, "book").unwrap();
     let broken: [fn(&mut Value); 5] = [
         |book| book["status"] = "OPENED".into(),
@@ -370,15 +424,15 @@ async fn winners_alone_make_a_whole_result() {
         domain::types::{MarketResult, RunnerId, WinFraction},
     };
     let served = served().await;
-    ask(served.address, "POST", "/v1/markets/100000001/settle", OPERATOR_TOKEN, r#"{"winners":[2]}"#).await;
-    let Request::Settle { result, .. } = served.fake.last_write().request else { panic!() };
+    ask(served.address, "POST", "/v1/markets/100001024/settle", OPERATOR_TOKEN, r#"{"winners":[2]}"#).await;
+    let Request::Settle { result, .. } = served.tap.last_write().request else { panic!() };
     let share = |numerator| WinFraction { numerator, denominator: 1 };
     assert_eq!(result, MarketResult::Fractions(vec![(RunnerId(1), share(0)), (RunnerId(2), share(1))]));
-    let before = served.fake.asked();
+    let before = served.tap.asked();
     let answer =
-        ask(served.address, "POST", "/v1/markets/100000001/settle", OPERATOR_TOKEN, r#"{"winners":[3]}"#).await;
+        ask(served.address, "POST", "/v1/markets/100001024/settle", OPERATOR_TOKEN, r#"{"winners":[3]}"#).await;
     assert_eq!((answer.status, answer.code().as_str()), (422, "INVALID_RUNNER"));
-    let calls = served.fake.calls.lock().unwrap();
+    let calls = served.tap.calls.lock().unwrap();
     assert!(calls[before..].iter().all(|call| matches!(call.request, Request::GetMarket { .. })));
 }
 
@@ -430,10 +484,10 @@ async fn a_generated_account_number_is_unused() {
     let bob = r#"{"name":"Bob"}"#;
     let first = ask(served.address, "POST", "/v1/accounts", OPERATOR_TOKEN, bob).await.json();
     // The next number drawn belongs to another account named Bob.
-    served.fake.answer_next(Ok(Response::Account(account_view(AccountId(1), "Bob".into()))));
+    served.tap.answer_next(Ok(Response::Account(account_view(AccountId(1), "Bob".into()))));
     let second = ask(served.address, "POST", "/v1/accounts", OPERATOR_TOKEN, bob).await.json();
     assert_ne!(first["account"], second["account"]);
-    let calls = served.fake.calls.lock().unwrap();
+    let calls = served.tap.calls.lock().unwrap();
     let drawn: Vec<AccountId> = calls.iter().filter_map(|call| of_get_account(&call.request)).collect();
     let [.., taken, free] = drawn[..] else { panic!("{drawn:?}") };
     assert_ne!(taken, free);
@@ -446,7 +500,7 @@ async fn health_and_metrics_need_no_token_but_business_figures_do() {
     let get = async |path| send(served.address, &request("GET", path, None, "")).await;
     assert_eq!(get("/livez").await.status, 200);
     assert_eq!(get("/readyz").await.status, 200);
-    served.fake.ready.store(false, std::sync::atomic::Ordering::Relaxed);
+    served.tap.make_trouble();
     let answer = get("/readyz").await;
     assert_eq!((answer.status, answer.body.as_str()), (503, "Two cells have no leader yet.\n"));
     let public = get("/metrics").await.body;

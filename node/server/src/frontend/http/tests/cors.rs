@@ -6,7 +6,7 @@ use super::{
     raw::{Answer, send},
     served,
 };
-use crate::{config::origins::Origins, frontend::http::routes::ROUTES};
+use crate::{config::origins::Origins, protocol::endpoints::ROUTES};
 
 const APP: &str = "https://app.example";
 const ALLOW_ORIGIN: &str = "access-control-allow-origin";
@@ -28,7 +28,7 @@ async fn a_preflight_needs_no_token_and_allows_every_route() {
         let answer = preflight(&allowing(setting).await, APP).await;
         assert_eq!((answer.status, answer.header(ALLOW_ORIGIN)), (204, Some(setting)));
         let allows = |kind, name| answer.header(&format!("access-control-allow-{kind}")).unwrap().contains(name);
-        for route in ROUTES {
+        for route in ROUTES.iter() {
             assert!(allows("methods", route.method.as_str()), "{}", route.name);
             assert!(route.headers.iter().all(|(name, _)| allows("headers", name)), "{}", route.name);
         }
@@ -40,7 +40,7 @@ async fn a_preflight_needs_no_token_and_allows_every_route() {
 #[tokio::test]
 async fn results_errors_and_streams_are_readable_by_an_allowed_origin() {
     let served = allowing(APP).await;
-    for (path, status) in [("/v1/markets", 200), ("/nothing", 404), ("/v1/markets/100000001/feed", 200)] {
+    for (path, status) in [("/v1/markets", 200), ("/nothing", 404), ("/v1/markets/100001024/feed", 200)] {
         let answer = ask_with(&served, &format!("Origin: {APP}"), "GET", path, "").await;
         assert_eq!((answer.status, answer.header(ALLOW_ORIGIN)), (status, Some(APP)));
         assert_eq!(answer.header("vary"), Some("Origin"));

@@ -4,19 +4,22 @@
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
+use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
 use super::{
     raw::{Answer, ask},
     served,
 };
-use crate::frontend::{
-    fake::ADA_TOKEN,
-    http::{
-        openapi,
-        routes::{self, Found, ROUTES},
+use crate::{
+    frontend::{
+        http::{
+            openapi,
+            routes::{self, Found},
+        },
+        testing::ADA_TOKEN,
     },
+    protocol::endpoints::ROUTES,
 };
-use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
 static DOCUMENT: LazyLock<Value> = LazyLock::new(|| serde_json::from_slice(&openapi::JSON).unwrap());
 
@@ -25,14 +28,10 @@ pub(super) fn assert_documented(request: &[u8], answer: &Answer) {
     let (Some(code), Some(operation)) = (body.pointer("/error/code"), operation_of(request)) else { return };
     let listed = operation["responses"][answer.status.to_string()]["x-error-codes"].as_array();
     let name = &operation["operationId"];
-    assert!(
-        listed.is_some_and(|codes| codes.contains(code)),
-        "error_codes.rs lacks {} {code} for {name}",
-        answer.status
-    );
+    assert!(listed.is_some_and(|codes| codes.contains(code)), "{name} does not describe {} {code}", answer.status);
 }
 
-fn operation_of(request: &[u8]) -> Option<&'static Value> {
+pub(super) fn operation_of(request: &[u8]) -> Option<&'static Value> {
     let text = String::from_utf8_lossy(request);
     let mut words = text.split([' ', '?']);
     let Found::Route(at, _) = routes::find(&words.next()?.parse().ok()?, words.next()?) else { return None };
@@ -51,9 +50,9 @@ fn an_operation_lists_its_own_codes_by_status() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "error_codes.rs lacks 422")]
+#[should_panic(expected = "does not describe 422")]
 async fn an_unlisted_error_fails_the_test_that_provokes_it() {
     let served = served().await;
-    served.fake.answer_next(Err(ApiError::Refused(Refusal::InvalidOdds)));
+    served.tap.answer_next(Err(ApiError::Refused(Refusal::InvalidOdds)));
     ask(served.address, "GET", "/v1/accounts/7", ADA_TOKEN, "").await;
 }

@@ -12,19 +12,32 @@ use stakehold_actors::{
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 use super::{
+    Served,
     feeds::Follower,
-    raw::{ask, read, request, send},
+    raw::{Answer, ask, read, request, send},
     sample_path, served, served_with,
 };
-use crate::frontend::{
-    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, account_view, new_account_token, order_view},
-    http::routes::{Access, ROUTES},
-    service::{
-        RequestContext,
-        limits::Limits,
-        upload::{Purpose, Sender},
+use crate::{
+    frontend::{
+        service::{
+            RequestContext,
+            limits::Limits,
+            upload::{Purpose, Sender},
+        },
+        testing::{
+            ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN,
+            samples::{account_view, order_view},
+        },
     },
+    protocol::endpoints::{Access, ROUTES},
 };
+
+/// A cancel that succeeds however often it is sent.
+const CANCEL: (&str, &str) = ("POST", "/v1/markets/100001024/orders/cancel");
+
+async fn ask_as(served: &Served, token: &str, call @ (method, path): (&str, &str)) -> Answer {
+    ask(served.address, method, path, token, if call == CANCEL { r#"{"orders":[{"order":1}]}"# } else { "" }).await
+}
 
 #[tokio::test]
 async fn a_refusal_is_short_whatever_it_quotes() {
@@ -46,7 +59,7 @@ async fn unfinished_bodies_leave_capacity_for_other_accounts_and_the_operator() 
     let heartbeat = format!("{:101}", r#"{"timeout_ms":0}"#);
     let mut unfinished = Vec::new();
     for account in 1..=4 {
-        let token = new_account_token(&served.fake, AccountId(account));
+        let token = served.tap.new_token(AccountId(account)).await;
         let whole = request("POST", "/v1/heartbeat", Some(&token), &heartbeat);
         for is_first in [true, false] {
             let mut stream = TcpStream::connect(served.address).await.unwrap();
@@ -77,7 +90,7 @@ async fn feeds_are_limited_per_account() {
     let path = format!("/v1/markets/{MARKET}/feed");
     let answer = ask(served.address, "GET", &path, ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (429, "TOO_MANY_REQUESTS"));
-    let bob = new_account_token(&served.fake, AccountId(8));
+    let bob = served.tap.new_token(AccountId(8)).await;
     assert_eq!(ask(served.address, "GET", &path, &bob, "").await.status, 200);
     drop(feeds);
     while served.api.feeds.followed() > 0 {
@@ -110,15 +123,15 @@ async fn debt_for_expensive_calls_blocks_only_their_kind() {
     let wallet = Response::Account(AccountView { markets: vec![MARKET; 500], ..account_view(ADA, "Ada".into()) });
     let (cancel, list) = (("POST", "/v1/orders/cancel-all"), ("GET", "/v1/orders"));
     // A list in progress waits for its second page instead of failing.
-    let long = (("GET", "/v1/orders?market=100000001"), Response::Orders(vec![order_view(); 5_000]), cancel);
+    let long = (("GET", "/v1/orders?market=100001024"), Response::Orders(vec![order_view(); 5_000]), cancel);
     for (call, first_answer, other_kind) in [(cancel, wallet.clone(), list), (list, wallet, cancel), long] {
         let served = served_with(Limits { account_rate: 1_000, account_burst: 40, ..Limits::default() }).await;
-        let ask = async |(method, path)| ask(served.address, method, path, ADA_TOKEN, "").await;
-        served.fake.answer_next(Ok(first_answer));
-        assert_eq!((ask(call).await.status, served.fake.asked()), (200, 2), "{call:?}");
+        let ask = async |call| ask_as(&served, ADA_TOKEN, call).await;
+        served.tap.answer_next(Ok(first_answer));
+        assert_eq!((ask(call).await.status, served.tap.asked()), (200, 2), "{call:?}");
         let again = ask(call).await;
         assert_eq!((again.status, again.json()["error"]["retry_after_ms"].as_u64()), (429, Some(50 - 40)), "{call:?}");
-        for other in [other_kind, ("DELETE", "/v1/markets/100000001/orders/1")] {
+        for other in [other_kind, CANCEL] {
             assert_eq!(ask(other).await.status, 200, "{other:?} after {call:?}");
         }
         served.clock.passed_ms.fetch_add(10, std::sync::atomic::Ordering::Relaxed);
@@ -129,16 +142,16 @@ async fn debt_for_expensive_calls_blocks_only_their_kind() {
 #[tokio::test]
 async fn cancel_all_runs_even_if_its_cost_is_unknown() {
     let served = served().await;
-    served.fake.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
+    served.tap.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
     assert_eq!(ask(served.address, "POST", "/v1/orders/cancel-all", ADA_TOKEN, "").await.status, 200);
-    assert_eq!(served.fake.last().request, Request::CancelAll { account: ADA, market: None });
+    assert_eq!(served.tap.last().request, Request::CancelAll { account: ADA, market: None });
 }
 
 #[tokio::test]
 async fn a_customer_reaches_no_route_that_takes_a_large_body() {
     let served = served().await;
     for route in ROUTES.iter().filter(|route| route.access != Access::Operator && route.body.is_some()) {
-        let bytes_max = route.body_bytes_max();
+        let bytes_max = route.body_limit();
         assert!(bytes_max <= 256 << 10, "{}", route.name);
         for (bytes, is_too_large) in [(bytes_max, false), (bytes_max + 1, true)] {
             let body = " ".repeat(bytes);
@@ -172,9 +185,9 @@ async fn anonymous_bodies_have_a_share_for_each_address_and_purpose() {
 async fn debt_for_reads_blocks_only_that_accounts_reads_and_none_blocks_a_cancel() {
     let served = served().await;
     served.api.limit_work(50);
-    let (read, cancel) = (("GET", "/v1/markets/100000001"), ("DELETE", "/v1/markets/100000001/orders/1"));
-    let bob = new_account_token(&served.fake, AccountId(8));
-    let status = async |token: &str, (method, path)| ask(served.address, method, path, token, "").await.status;
+    let (read, cancel) = (("GET", "/v1/markets/100001024"), CANCEL);
+    let bob = served.tap.new_token(AccountId(8)).await;
+    let status = async |token: &str, call| ask_as(&served, token, call).await.status;
     let spend = async |token: &str, is_read| {
         let dear = async {
             let mut context = RequestContext::authenticate(&served.api, token, served.address.ip(), 0).await.unwrap();

@@ -14,8 +14,8 @@ use tokio::{
 use super::{Served, raw::ask, served};
 use crate::{
     frontend::{
-        fake::{ADA_TOKEN, MARKET, journal},
         service::feed::{Event, LINGER, RING},
+        testing::{ADA_TOKEN, MARKET, journal},
     },
     protocol::{
         book,
@@ -24,7 +24,14 @@ use crate::{
     },
 };
 
-/// Random changes that follow the fake's book.
+/// A server whose market's feed follows a script.
+pub(super) async fn scripted() -> Served {
+    let served = served().await;
+    served.tap.scripted_feed();
+    served
+}
+
+/// Random changes that follow the script's first book.
 pub(super) fn deltas(count: usize) -> Vec<MarketDelta> {
     let change = (1u64..4, proptest::bool::ANY, 0u32..30, 0i64..4, proptest::bool::ANY);
     let each = proptest::collection::vec(change, 0..4);
@@ -118,41 +125,41 @@ impl Follower {
 
 #[tokio::test]
 async fn a_book_rebuilt_from_events_is_the_book() {
-    let served = served().await;
+    let served = scripted().await;
     let mut follower = Follower::connect(&served, None).await;
-    assert_eq!(follower.until(10).await, &*served.fake.book.lock().unwrap());
+    assert_eq!(follower.until(10).await, &served.tap.scripted_feed().book());
     for (index, delta) in deltas(400).into_iter().enumerate() {
         let sequence = delta.sequence;
-        served.fake.push(delta);
+        served.tap.scripted_feed().push(delta);
         if index % 16 == 0 {
             let rebuilt = follower.until(sequence).await;
-            assert_eq!(rebuilt, &*served.fake.book.lock().unwrap());
+            assert_eq!(rebuilt, &served.tap.scripted_feed().book());
         }
     }
-    let last = served.fake.book.lock().unwrap().clone();
+    let last = served.tap.scripted_feed().book();
     assert_eq!(follower.until(last.sequence).await, &last);
     assert_eq!(follower.images, 1, "nothing was lost on the way");
 }
 
 #[tokio::test]
 async fn a_follower_resumes_where_it_was() {
-    let served = served().await;
+    let served = scripted().await;
     let mut stays = Follower::connect(&served, None).await;
     let mut leaves = Follower::connect(&served, None).await;
     let all = deltas(60);
     for delta in &all[..20] {
-        served.fake.push(delta.clone());
+        served.tap.scripted_feed().push(delta.clone());
     }
     stays.until(30).await;
     let book = leaves.until(30).await.clone();
     drop(leaves);
     for delta in &all[20..] {
-        served.fake.push(delta.clone());
+        served.tap.scripted_feed().push(delta.clone());
     }
     stays.until(70).await;
     let mut back = Follower::connect(&served, Some(30)).await;
     back.book = Some(book);
-    assert_eq!(back.until(70).await, &*served.fake.book.lock().unwrap());
+    assert_eq!(back.until(70).await, &served.tap.scripted_feed().book());
     assert_eq!(back.images, 0, "it went on from change 31");
     let mut ahead = Follower::connect(&served, Some(1_000)).await;
     ahead.until(70).await;
@@ -161,14 +168,14 @@ async fn a_follower_resumes_where_it_was() {
 
 #[tokio::test]
 async fn a_slow_follower_gets_an_image_and_no_backlog() {
-    let served = served().await;
+    let served = scripted().await;
     let mut slow = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     let Some(Event::Image(mut rebuilt)) = slow.next().await else { panic!("the image comes first") };
     let mut quick = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     let count = RING * 2;
     for delta in deltas(count) {
         let sequence = delta.sequence;
-        served.fake.push(delta);
+        served.tap.scripted_feed().push(delta);
         // Waiting for the fast subscriber keeps the hub from lagging.
         while let Some(event) = quick.next().await {
             let at = match event {
@@ -191,17 +198,17 @@ async fn a_slow_follower_gets_an_image_and_no_backlog() {
         }
     }
     assert_eq!(images, 1);
-    assert_eq!(rebuilt, *served.fake.book.lock().unwrap());
+    assert_eq!(rebuilt, served.tap.scripted_feed().book());
 }
 
 #[tokio::test]
 async fn a_lagging_backend_costs_an_image_and_nothing_else() {
-    let served = served().await;
+    let served = scripted().await;
     let mut follower = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     let Some(Event::Image(mut rebuilt)) = follower.next().await else { panic!("the image comes first") };
-    // Overflow the fake's channel without yielding to the hub.
+    // Overflow the script's channel without yielding to the hub.
     for delta in deltas(300) {
-        served.fake.push(delta);
+        served.tap.scripted_feed().push(delta);
     }
     while rebuilt.sequence < 310 {
         match follower.next().await.unwrap() {
@@ -209,19 +216,19 @@ async fn a_lagging_backend_costs_an_image_and_nothing_else() {
             Event::Delta(change) => book::apply(&mut rebuilt, &change.delta).unwrap(),
         }
     }
-    assert_eq!(rebuilt, *served.fake.book.lock().unwrap());
+    assert_eq!(rebuilt, served.tap.scripted_feed().book());
 }
 
 #[tokio::test]
 async fn a_hub_outlives_its_last_subscriber_for_a_while() {
-    let served = served().await;
+    let served = scripted().await;
     let follower = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     assert_eq!(served.api.feeds.followed(), 1);
     drop(follower);
     assert_eq!(served.api.feeds.followed(), 0);
     let answer = ask(served.address, "GET", "/v1/markets/5/feed", ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (404, "UNKNOWN_MARKET"));
-    served.fake.push(deltas(1).remove(0));
+    served.tap.scripted_feed().push(deltas(1).remove(0));
     let resumed = async || served.api.feeds.subscribe(MARKET, Some(10)).await.unwrap().next().await;
     assert!(matches!(resumed().await, Some(Event::Delta(_))));
     tokio::time::pause();
@@ -248,6 +255,7 @@ async fn an_idle_feed_has_heartbeats_and_ends_with_the_server() {
 #[tokio::test]
 async fn a_trimmed_cursor_gets_410_with_the_oldest_one() {
     let served = served().await;
+    served.tap.journal.is_trimmed.store(true, std::sync::atomic::Ordering::Relaxed);
     let cursor = |position| Cursor::new(journal::CLUSTER, [(CellId(0), position)].into()).to_string();
     let answer =
         ask(served.address, "GET", &format!("/v1/events?cursor={}", cursor(Position::default())), ADA_TOKEN, "").await;

@@ -7,7 +7,7 @@ use super::{
     raw::{ask, request, send},
     served,
 };
-use crate::frontend::fake::{ADA_TOKEN, Lease, OPERATOR_TOKEN};
+use crate::frontend::testing::{ADA_TOKEN, Lease, OPERATOR_TOKEN};
 
 const FORECAST: &str = "/v1/cluster/forecast";
 const ENTRIES: &str = "/v1/cluster/forecast/entries";
@@ -16,9 +16,9 @@ const ENTRIES: &str = "/v1/cluster/forecast/entries";
 async fn only_the_operator_on_a_current_node_gets_the_forecast() {
     let served = served().await;
     for (method, path) in [("GET", FORECAST), ("POST", ENTRIES), ("DELETE", &format!("{ENTRIES}/1"))] {
-        *served.fake.lease.lock().unwrap() = Lease::Held;
+        *served.tap.lease.lock().unwrap() = Lease::Held;
         assert_eq!(ask(served.address, method, path, ADA_TOKEN, "").await.status, 403, "{method}");
-        *served.fake.lease.lock().unwrap() = Lease::Lost;
+        *served.tap.lease.lock().unwrap() = Lease::Lost;
         assert_eq!(ask(served.address, method, path, OPERATOR_TOKEN, "").await.status, 503, "{method}");
     }
 }
@@ -53,8 +53,8 @@ async fn a_bad_entry_is_refused_by_field_and_changes_nothing() {
 async fn each_order_is_a_command_and_probes_are_not_load() {
     let served = served().await;
     let orders = contract::body("place").to_string();
-    ask(served.address, "POST", "/v1/markets/100000001/orders", ADA_TOKEN, &orders).await;
-    ask(served.address, "GET", "/v1/markets/100000001/book", ADA_TOKEN, "").await;
+    ask(served.address, "POST", "/v1/markets/100001024/orders", ADA_TOKEN, &orders).await;
+    ask(served.address, "GET", "/v1/markets/100001024/book", ADA_TOKEN, "").await;
     ask(served.address, "GET", FORECAST, OPERATOR_TOKEN, "").await;
     let metrics = send(served.address, &request("GET", "/metrics", None, "")).await.body;
     assert!(metrics.contains("\nstakehold_desired_nodes{role=\"edge\"} 2\n"), "{metrics}");

@@ -5,11 +5,9 @@ use stakehold_raft::NodeId;
 
 use super::{Served, raw::ask, sample_path, served};
 use crate::{
-    frontend::{
-        fake::{ADA_TOKEN, Lease, OPERATOR_TOKEN},
-        http::routes::{Act, ROUTES, Special},
-    },
+    frontend::testing::{ADA_TOKEN, Lease, OPERATOR_TOKEN},
     identity::join_token::{JoinTokenText, secret_hash},
+    protocol::endpoints::{Act, ROUTES, Special},
 };
 
 async fn post(served: &Served, path: &str, body: Value) -> (u16, Value) {
@@ -25,7 +23,7 @@ async fn list(served: &Served) -> Value {
 async fn only_the_operator_has_access_and_a_change_needs_the_token_lease() {
     let served = served().await;
     let before = list(&served).await;
-    *served.fake.lease.lock().unwrap() = Lease::Lost;
+    *served.tap.lease.lock().unwrap() = Lease::Lost;
     for route in ROUTES.iter().filter(|route| matches!(route.act, Act::Special(Special::Members(_)))) {
         let status =
             async |token| ask(served.address, route.method.as_str(), &sample_path(route), token, "").await.status;

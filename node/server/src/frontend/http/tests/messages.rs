@@ -1,9 +1,9 @@
 //! Error messages name the field and its unit, and fit the case.
 
-use stakehold_actors::{api::ApiError, domain::types::Refusal};
+use stakehold_actors::api::ApiError;
 
 use super::{raw::ask, served};
-use crate::frontend::fake::{MARKET, OPERATOR_TOKEN};
+use crate::frontend::testing::{MARKET, OPERATOR_TOKEN};
 
 #[tokio::test]
 async fn a_wrong_field_is_described_in_the_apis_terms() {
@@ -29,7 +29,7 @@ async fn a_wrong_field_is_described_in_the_apis_terms() {
         let answer = ask(served.address, "POST", "/v1/markets", OPERATOR_TOKEN, &body).await;
         assert!(answer.status == 400 && answer.message().contains(says), "{says}: {}", answer.body);
     }
-    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(served.tap.asked(), 0);
 }
 
 #[tokio::test]
@@ -38,7 +38,7 @@ async fn retry_advice_mentions_a_reference_only_if_there_is_one() {
     for error in [ApiError::Unavailable, ApiError::Unknown] {
         for (method, action, has_reference) in [("GET", "book", false), ("POST", "open", false), ("POST", "void", true)]
         {
-            served.fake.answer_next(Err(error.clone()));
+            served.tap.answer_next(Err(error.clone()));
             let answer =
                 ask(served.address, method, &format!("/v1/markets/{MARKET}/{action}"), OPERATOR_TOKEN, "").await;
             assert_eq!(answer.message().contains("reference"), has_reference, "{}", answer.body);
@@ -49,18 +49,18 @@ async fn retry_advice_mentions_a_reference_only_if_there_is_one() {
 #[tokio::test]
 async fn a_refused_market_operation_keeps_its_code_and_names_the_cause() {
     let served = served().await;
-    served.fake.market.lock().unwrap().runners[1].removed = Some(10_000);
+    let post = async |action: &str, body: &str| {
+        ask(served.address, "POST", &format!("/v1/markets/{MARKET}/{action}"), OPERATOR_TOKEN, body).await
+    };
+    let refused = async |action, body, code: &str, says: &str| {
+        let answer = post(action, body).await;
+        assert!(answer.code() == code && answer.message().contains(says), "{action}: {}", answer.body);
+    };
     let second_wins = r#"{"fractions":[{"runner":2,"numerator":1,"denominator":1}]}"#;
-    for (finalised, action, body, refusal, says) in [
-        (false, "settle", second_wins, Refusal::InvalidResult, "Runner 2 (Runner 2) was removed"),
-        (false, "finalise", "", Refusal::WrongState, "no result yet"),
-        (true, "resettle", second_wins, Refusal::WrongState, "is final"),
-        (true, "open", "", Refusal::MarketClosed, "is final"),
-    ] {
-        served.fake.market.lock().unwrap().finalised = finalised;
-        served.fake.answer_next(Err(ApiError::Refused(refusal)));
-        let answer = ask(served.address, "POST", &format!("/v1/markets/{MARKET}/{action}"), OPERATOR_TOKEN, body).await;
-        assert_eq!(answer.code(), crate::protocol::problem::code_of(refusal));
-        assert!(answer.message().contains(says), "{}", answer.body);
-    }
+    assert_eq!(post("remove-runner", r#"{"runner":2,"factor":10000}"#).await.status, 200);
+    refused("settle", second_wins, "INVALID_RESULT", "Runner 2 (Runner 2) was removed").await;
+    refused("finalise", "", "WRONG_STATE", "no result yet").await;
+    assert_eq!([post("void", "").await.status, post("finalise", "").await.status], [200; 2]);
+    refused("resettle", second_wins, "WRONG_STATE", "is final").await;
+    refused("open", "", "MARKET_CLOSED", "is final").await;
 }

@@ -1,4 +1,4 @@
-//! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
+//! Tests of the HTTP front end over loopback, against an exchange in memory. [`raw`] is their client.
 
 mod backup;
 mod bad_input;
@@ -20,15 +20,20 @@ pub(crate) mod raw;
 mod spellings;
 mod tokens;
 
-use super::routes::Route;
-use crate::frontend::fake::served::{Served, served, served_with};
+use crate::{
+    frontend::testing::{
+        ORDER,
+        served::{Served, served, served_with},
+    },
+    protocol::endpoints::Route,
+};
 
-/// The route's path with ids that the fake knows.
+/// The route's path with the ids of the tested exchange.
 pub(super) fn sample_path(route: &Route) -> String {
     route
         .path
-        .replace("{market}", "100000001")
-        .replace("{order}", "9")
+        .replace("{market}", "100001024")
+        .replace("{order}", &ORDER.to_string())
         .replace("{account}", "7")
         .replace("{event}", "1")
         .replace("{node}", "1")

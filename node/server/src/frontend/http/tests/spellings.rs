@@ -1,7 +1,7 @@
 //! Other spellings of a request reach the backend as the same call.
 
 use super::{raw::ask, served};
-use crate::frontend::fake::OPERATOR_TOKEN;
+use crate::frontend::testing::OPERATOR_TOKEN;
 
 const MARKET: &str = r#"{"reference":"r","event":5,"name":"W","start":1811854800000,
     "runners":[{"id":2,"name":"A"},{"id":1,"name":"B"}]}"#;
@@ -13,9 +13,9 @@ async fn equivalent_requests_make_the_same_call() {
     let call = async |method, path: &str, body: &str| {
         let answer = ask(served.address, method, path, OPERATOR_TOKEN, body).await;
         assert!(answer.status < 300, "{path} {body}: {}", answer.body);
-        served.fake.last().request
+        served.tap.last().request
     };
-    let (market, order) = (("POST", "/v1/markets", MARKET), ("POST", "/v1/markets/100000001/orders", ORDER));
+    let (market, order) = (("POST", "/v1/markets", MARKET), ("POST", "/v1/markets/100001024/orders", ORDER));
     for ((method, path, body), from, to) in [
         (market, "/markets", "/markets/"),
         (market, "{", "\u{feff}{"),

@@ -21,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 use crate::frontend::{
-    fake::{ADA, Counting, Fake, ManualClock, OPERATOR_TOKEN},
     service::{CallError, RequestContext, limits::Limits},
+    testing::{ADA, Counting, ManualClock, OPERATOR_TOKEN, START_MS, Tap},
 };
 
 const ATTEMPT: Attempt<'_> = Attempt {
@@ -36,7 +36,7 @@ const ATTEMPT: Attempt<'_> = Attempt {
 
 /// Two nodes of one cluster, and a session that both have seen.
 struct Rig {
-    fake: Arc<Fake>,
+    tap: Arc<Tap>,
     clock: Arc<ManualClock>,
     nodes: [Arc<Api>; 2],
     session: String,
@@ -44,15 +44,17 @@ struct Rig {
 
 impl Rig {
     async fn new() -> Self {
-        let (fake, clock, entropy) = (Fake::new(), Arc::new(ManualClock::default()), Arc::new(Counting::default()));
+        let (tap, clock, entropy) =
+            (Tap::start().await, Arc::new(ManualClock::default()), Arc::new(Counting::default()));
+        clock.set_to_ms.store(START_MS, Relaxed);
         let node =
-            |()| Api::new(fake.clone(), clock.clone(), entropy.clone(), Limits::default(), CancellationToken::new());
+            |()| Api::new(tap.clone(), clock.clone(), entropy.clone(), Limits::default(), CancellationToken::new());
         let nodes = [(); 2].map(node);
         let mut operator = RequestContext::authenticate(&nodes[0], OPERATOR_TOKEN, ATTEMPT.address, 0).await.unwrap();
         operator.set_password(Holder::Account(ADA), ATTEMPT.user, ATTEMPT.password).await.unwrap();
         drop(operator);
         let Ok(Step::Session { token, .. }) = nodes[0].log_in(ATTEMPT).await else { panic!("no session") };
-        let rig = Self { session: token, fake, clock, nodes };
+        let rig = Self { session: token, tap, clock, nodes };
         assert!(rig.enter(0).await.is_ok() && rig.enter(1).await.is_ok());
         rig
     }
@@ -85,7 +87,7 @@ async fn use_does_not_extend_a_session() {
 async fn after_its_lease_a_session_can_cancel_but_not_write_while_its_cell_is_down() {
     let rig = Rig::new().await;
     let write = || Request::Heartbeat { account: ADA, timeout_ms: 0 };
-    rig.fake.cell.lock().unwrap().take();
+    rig.tap.are_logins_down.store(true, Relaxed);
     rig.enter(1).await.unwrap().call(write()).await.unwrap();
     rig.clock.passed_ms.store(5_000, Relaxed);
     let mut context = rig.enter(1).await.unwrap();

@@ -12,11 +12,14 @@ use stakehold_actors::{
 use crate::{
     cli::commands::ctl::{Output, Session, acts::INCOMPLETE, show},
     client::ClientError,
-    protocol::json::matches::{WaitCause, WaitingMatch, WaitingMatches},
+    protocol::{
+        endpoints,
+        json::matches::{WaitCause, WaitingMatch, WaitingMatches},
+    },
 };
 
 async fn read(session: &Session<'_>) -> Result<WaitingMatches, ClientError> {
-    let waiting: WaitingMatches = session.client.get("/v1/waiting-matches").await?;
+    let waiting = session.client.send(endpoints::admin::WAITING_MATCHES).await?;
     if !waiting.complete {
         session.note(INCOMPLETE);
     }

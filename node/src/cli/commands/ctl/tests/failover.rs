@@ -44,9 +44,9 @@ async fn run_at(urls: &[&str], command: &str) -> serde_json::Value {
 async fn any_request_moves_on_from_a_node_that_cannot_be_reached() {
     let (served, ports) = (served().await, Ports::reserve().unwrap());
     let [up, down, other] = [served.address, ports.address(0), ports.address(1)].map(|at| format!("http://{at}"));
-    let opened = run_at(&[&format!("{down}, {other},"), &up], "markets open 100000001").await;
+    let opened = run_at(&[&format!("{down}, {other},"), &up], "markets open 100001024").await;
     assert_eq!(opened["market"], MARKET.0);
-    let error = &run_at(&[&down, &other], "markets open 100000001").await["error"];
+    let error = &run_at(&[&down, &other], "markets open 100001024").await["error"];
     let message = error["message"].as_str().unwrap();
     assert!(error["code"] == "UNAVAILABLE" && message.contains(&down[7..]) && message.contains(&other[7..]), "{error}");
 }
@@ -57,10 +57,10 @@ async fn a_request_that_may_have_been_executed_is_repeated_only_if_that_is_safe(
         ("accounts show 7", true),
         ("cluster stats", true),
         // Reads the market, and then its book from the node that answered.
-        ("markets book 100000001", true),
+        ("markets book 100001024", true),
         ("accounts deposit 7 5.00", true),
-        ("orders place 100000001 --account 7 --runner 1 --back 5 --price 2", true),
-        ("markets open 100000001", false),
+        ("orders place 100001024 --account 7 --runner 1 --back 5 --price 2", true),
+        ("markets open 100001024", false),
         ("accounts create --name A", false),
         ("forecast remove 1", false),
     ] {
@@ -70,7 +70,7 @@ async fn a_request_that_may_have_been_executed_is_repeated_only_if_that_is_safe(
         if is_repeated {
             assert_eq!(outcome.get("error"), None, "{command}");
         } else {
-            assert_eq!((&outcome["error"]["code"], served.fake.asked()), (&"OUTCOME_UNKNOWN".into(), 0), "{command}");
+            assert_eq!((&outcome["error"]["code"], served.tap.asked()), (&"OUTCOME_UNKNOWN".into(), 0), "{command}");
         }
     }
 }
@@ -85,7 +85,7 @@ async fn only_a_verdict_ends_the_doubt_about_a_write() {
         (&up, ApiError::Busy { retry_after_ms: 1 }, "OUTCOME_UNKNOWN"),
         (&up, ApiError::Refused(Refusal::UnknownAccount), "UNKNOWN_ACCOUNT"),
     ] {
-        served.fake.answer_next(Err(answer));
+        served.tap.answer_next(Err(answer));
         let error = &run_at(&[&broken, next], "accounts deposit 7 5.00").await["error"];
         assert_eq!(error["code"], expected);
         if expected == "OUTCOME_UNKNOWN" {

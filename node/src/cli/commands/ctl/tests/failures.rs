@@ -24,7 +24,7 @@ impl Shell {
         let target = Target { http, token: Some(OPERATOR_TOKEN.into()), ..Target::default() };
         let notice = |retry: &Retry| {
             self.notices.borrow_mut().push(retry.text());
-            self.served.fake.hold(false);
+            self.served.tap.hold(false);
         };
         let (text, json) = match attempt(&[target], args, None, words, &self.entropy, &|_| Ok(()), &notice).await {
             Ok(output) => (output.text, output.json),
@@ -36,8 +36,8 @@ impl Shell {
 
     /// Runs a command whose call number `nth`, from 0, fails.
     async fn fail(&self, command: &str, nth: usize, error: ApiError) -> (String, Value) {
-        self.served.fake.calls.lock().unwrap().clear();
-        self.served.fake.answer_after(nth, Err(error));
+        self.served.tap.calls.lock().unwrap().clear();
+        self.served.tap.answer_after(nth, Err(error));
         self.run(&format!("stakehold ctl {command}")).await
     }
 }
@@ -52,17 +52,17 @@ async fn the_printed_command_repeats_the_same_call() {
         ("accounts cap 7 --lift --reference=mine", 0),
         ("accounts discount 7 25", 0),
         ("accounts create --name A --id 8 --deposit 5.00 --json", 1),
-        ("orders place 100000001 --account 7 --runner 1 --back 5 --price 2", 0),
+        ("orders place 100001024 --account 7 --runner 1 --back 5 --price 2", 0),
         ("markets create --name W --runner A --open", 1),
-        ("markets settle 100000001 --winner 1", 1),
-        ("markets void 100000001", 0),
-        ("markets remove-runner 100000001 2 --factor 10", 0),
+        ("markets settle 100001024 --winner 1", 1),
+        ("markets void 100001024", 0),
+        ("markets remove-runner 100001024 2 --factor 10", 0),
     ] {
         let (text, json) = shell.fail(command, nth, ApiError::Unknown).await;
         let retry = json["error"]["command"].as_str().unwrap_or_else(|| panic!("{command}: {json}"));
         assert!(text.contains(retry) && json["error"]["code"] == "OUTCOME_UNKNOWN", "{text}");
         shell.run(retry).await;
-        let calls = shell.served.fake.calls.lock().unwrap();
+        let calls = shell.served.tap.calls.lock().unwrap();
         let writes: Vec<_> = calls.iter().map(|call| &call.request).filter(|r| r.spec().reference.is_some()).collect();
         assert_eq!(writes, [writes[0], writes[0]], "{retry}");
         assert_eq!(json["error"]["reference"], writes[0].spec().reference.unwrap().as_str());
@@ -92,7 +92,7 @@ fn every_lost_answer_gives_a_write_its_reference_and_a_read_none() {
 #[tokio::test]
 async fn a_slow_write_shows_its_reference_before_the_answer() {
     let shell = Shell::new().await;
-    shell.served.fake.hold(true);
+    shell.served.tap.hold(true);
     let (_, receipt) = shell.run("stakehold ctl accounts deposit 7 5.00").await;
     assert!(shell.notices.borrow()[0].ends_with(receipt["reference"].as_str().unwrap()));
 }
@@ -100,11 +100,9 @@ async fn a_slow_write_shows_its_reference_before_the_answer() {
 #[tokio::test]
 async fn a_removed_winner_is_named_safely() {
     let shell = Shell::new().await;
-    let mut market = crate::frontend::fake::market_view();
-    (market.runners[1].removed, market.runners[1].name) = (Some(10_000), "Omaha\u{61c}".into());
-    *shell.served.fake.market.lock().unwrap() = market;
-    let refused = ApiError::Refused(Refusal::InvalidResult);
-    let (text, json) = shell.fail("markets settle 100000001 --winner 2", 1, refused).await;
+    shell.run("stakehold ctl markets create --name W --runner A --runner Omaha\u{61c} --runner C --open").await;
+    shell.run("stakehold ctl markets remove-runner 100002048 2 --factor 10").await;
+    let (text, json) = shell.run("stakehold ctl markets settle 100002048 --winner 2").await;
     assert!(text.starts_with(r"Runner 2 (Omaha\u{61c}) was removed"), "{text}");
     assert_eq!(json["error"]["code"], "INVALID_RESULT");
 }
@@ -112,7 +110,7 @@ async fn a_removed_winner_is_named_safely() {
 #[tokio::test]
 async fn status_without_a_quorum_shows_the_nodes_public_state() {
     let shell = Shell::new().await;
-    shell.served.fake.ready.store(false, std::sync::atomic::Ordering::Relaxed);
+    shell.served.tap.make_trouble();
     let (text, json) = shell.fail("cluster status", 0, ApiError::Unavailable).await;
     assert!(text.contains("not ready: Two cells have no leader yet.") && !text.contains("reference"), "{text}");
     assert_eq!(json["error"]["code"], "UNAVAILABLE");

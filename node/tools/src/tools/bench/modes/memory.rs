@@ -2,14 +2,13 @@
 
 use std::{fmt, time::Duration};
 
-use bytes::Bytes;
-use hyper::Method;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use super::Bench;
 use crate::{
     client::{ClientError, HttpClient},
+    protocol::endpoints,
     tools::bench::{
         counters::rss_mb_per_node,
         fill::{FilledMarket, payees},
@@ -82,7 +81,7 @@ async fn await_filing(nodes: &[HttpClient]) -> Result<Duration, ClientError> {
     let started = Instant::now();
     for node in nodes {
         loop {
-            let metrics = retry(|| node.exchange(Method::GET, "/metrics", Bytes::new())).await?;
+            let metrics = retry(|| node.fetch(endpoints::node::METRICS)).await?;
             match orders_in_memory(&String::from_utf8_lossy(&metrics)) {
                 None => return Err(ClientError::Protocol(format!("A node does not report {GAUGE}."))),
                 Some(0) => break,

@@ -16,7 +16,8 @@ use tokio::time::{Instant, sleep};
 use self::fixtures::Fixtures;
 use super::{Bench, check_length};
 use crate::{
-    client::{ClientError, HttpClient, Target},
+    client::{ClientError, HttpClient, Target, rest},
+    protocol::endpoints,
     tools::bench::{
         counters::fetch_status,
         load::{OpenLoop, Pace},
@@ -60,7 +61,8 @@ struct Harm {
 
 pub async fn run(bench: &Bench<'_>, target: &Target, options: Options<'_>) -> Result<Report, ClientError> {
     let (operator, OpenLoop { rate, in_flight }) = (HttpClient::new(target)?, options.open);
-    let routes = forms::routes(&operator.get("/openapi.json").await?, options.operations)?;
+    let document = rest::read(&operator.fetch(endpoints::node::OPENAPI).await?)?;
+    let routes = forms::routes(&document, options.operations)?;
     let length = bench.duration * 2 * routes.len() as u32;
     check_length(rate, bench.load.batch, length.max(bench.warm_up)).map_err(ClientError::Setup)?;
     let fixtures = Fixtures::build(bench, &operator, options.bets).await?;

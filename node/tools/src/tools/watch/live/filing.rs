@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::Method;
 use tokio::time::timeout;
 
 use super::WatchError;
 use crate::{
     client::{ClientError, HttpClient, cluster::is_transient, rest},
+    protocol::endpoints::{Prepared, cases},
     tools::watch::Alert,
 };
 
@@ -40,7 +40,7 @@ impl<'a> Filer<'a> {
     /// Any token can open the event stream, but most see only a part of it. Those that read cases see all.
     pub async fn check_rights(&mut self) -> Result<(), WatchError> {
         for _ in self.nodes {
-            if !matches!(self.send(Method::GET, "/v1/cases?status=open", Bytes::new()).await?, Answer::Unavailable(_)) {
+            if !matches!(self.send(cases::LIST.query("status", "open"), Bytes::new()).await?, Answer::Unavailable(_)) {
                 break;
             }
         }
@@ -49,7 +49,7 @@ impl<'a> Filer<'a> {
 
     pub async fn file(&mut self, alert: &Alert) -> Result<Outcome, WatchError> {
         let (rule, subject) = (alert.rule.name(), alert.subject.to_string());
-        match self.send(Method::POST, "/v1/cases", alert.to_json().to_string().into()).await? {
+        match self.send(cases::OPEN.at(()), alert.to_json().to_string().into()).await? {
             Answer::Accepted => tracing::info!(rule, subject, hold = alert.hold, "filed a case"),
             Answer::Refused(error) => tracing::error!(rule, subject, alert.summary, %error, "a case was refused"),
             Answer::Unavailable(error) => {
@@ -61,9 +61,10 @@ impl<'a> Filer<'a> {
     }
 
     /// Moves on to the next node if this one is unavailable.
-    async fn send(&mut self, method: Method, path: &str, body: Bytes) -> Result<Answer, WatchError> {
+    async fn send<B, A>(&mut self, request: Prepared<B, A>, body: Bytes) -> Result<Answer, WatchError> {
+        let Prepared { method, path, .. } = request;
         let late = Err(ClientError::TimedOut { seconds: ANSWER_TIMEOUT.as_secs() });
-        let sent = timeout(ANSWER_TIMEOUT, self.nodes[self.current].round_trip(method, path, body)).await;
+        let sent = timeout(ANSWER_TIMEOUT, self.nodes[self.current].round_trip(method, &path, body)).await;
         let error = match sent.unwrap_or(late).map(|(status, body)| (status.as_u16(), body)) {
             Ok((200..300, _)) => return Ok(Answer::Accepted),
             Ok((401, body)) => return Err(rest::failure(401, &body).into()),

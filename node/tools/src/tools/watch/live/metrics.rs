@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures::future::join_all;
-use hyper::Method;
 use tokio::time::{Instant, timeout};
 
-use crate::{client::HttpClient, tools::watch::Rates};
+use crate::{client::HttpClient, protocol::endpoints, tools::watch::Rates};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -45,7 +43,7 @@ impl<'a> Sampler<'a> {
 }
 
 async fn read(node: &HttpClient) -> Option<(Instant, Counters)> {
-    let body = timeout(ANSWER_TIMEOUT, node.exchange(Method::GET, "/metrics", Bytes::new())).await.ok()?.ok()?;
+    let body = timeout(ANSWER_TIMEOUT, node.fetch(endpoints::node::METRICS)).await.ok()?.ok()?;
     Some((Instant::now(), counters(str::from_utf8(&body).ok()?)))
 }
 

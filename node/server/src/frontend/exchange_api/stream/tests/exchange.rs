@@ -51,12 +51,12 @@ use tokio_util::sync::CancellationToken;
 
 use crate::frontend::{
     exchange_api::state::State,
-    fake::{Counting, ManualClock},
     service::{
         Api,
         backend::{Backend, ClusterInfo, Defined, Gauges, JournalSource, MarketFeed},
         limits::Limits,
     },
+    testing::{Counting, ManualClock},
 };
 
 /// The client's account, and its counterparty.

@@ -15,12 +15,12 @@ use tokio::task::JoinHandle;
 use crate::{
     client::tls,
     frontend::{
-        fake::{
+        http::http3,
+        service::limits::Limits,
+        testing::{
             ADA_TOKEN,
             served::{Served, served_with},
         },
-        http::http3,
-        service::limits::Limits,
     },
     identity::{
         ClusterId,

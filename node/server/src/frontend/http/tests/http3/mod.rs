@@ -9,14 +9,14 @@ use h3::error::Code;
 use stakehold_actors::api::{Principal, Response};
 
 use self::client::{Server, close_code, read, read_until, request};
-use super::{feeds::deltas, raw::ask};
+use super::raw::ask;
 use crate::frontend::{
-    fake::{ADA, ADA_TOKEN, account_view},
     service::limits::Limits,
+    testing::{ADA, ADA_TOKEN, samples::account_view},
 };
 
-const PLACE: &str = "/v1/markets/100000001/orders";
-const FEED: &str = "/v1/markets/100000001/feed";
+const PLACE: &str = "/v1/markets/100001024/orders";
+const FEED: &str = "/v1/markets/100001024/feed";
 const BET: &str = r#"{"reference":"r","runner":1,"side":"BACK","price":350,"size":500}"#;
 const SHORT: Duration = Duration::from_millis(200);
 const NEVER: Duration = Duration::from_hours(1);
@@ -63,7 +63,7 @@ async fn a_quiet_feed_frees_its_slot_when_the_client_cancels_or_disconnects() {
         let mut feed = client.send(request("GET", FEED), &[]).await;
         assert_eq!(feed.recv_response().await.unwrap().status(), 200);
         read_until(&mut feed, "event: image").await;
-        deltas(5).into_iter().for_each(|delta| server.served.fake.push(delta));
+        ask(server.served.address, "POST", PLACE, ADA_TOKEN, BET).await;
         read_until(&mut feed, "event: delta").await;
         assert_eq!(client.ask(request("GET", FEED), &[]).await.status(), 429);
         if disconnects {
@@ -90,7 +90,7 @@ async fn a_bad_request_fails_alone_and_reaches_no_backend() {
         let response = client.ask(request, parts).await;
         assert_eq!((response.status().as_u16(), response.headers().get("connection")), (status, None));
     }
-    assert_eq!(server.served.fake.asked(), 0);
+    assert_eq!(server.served.tap.asked(), 0);
     assert_eq!(client.ask(place().header("content-length", BET.len()), &[BET]).await.status(), 200);
 }
 
@@ -147,7 +147,7 @@ async fn connections_and_streams_are_limited() {
 async fn an_unread_response_holds_its_budget_until_it_is_cancelled() {
     let server = Server::start(Limits { unread_bytes_max: 64 << 10, ..Limits::default() }).await;
     let has_room = || server.served.api.unread.room(Principal::Account(ADA), 8 << 10).is_ok();
-    server.served.fake.answer_next(Ok(Response::Account(account_view(ADA, "a".repeat(200 << 10)))));
+    server.served.tap.answer_next(Ok(Response::Account(account_view(ADA, "a".repeat(200 << 10)))));
     let mut client = server.client().await;
     let mut unread = client.send(request("GET", "/v1/accounts/7"), &[]).await;
     assert_eq!(unread.recv_response().await.unwrap().status(), 200);
@@ -159,20 +159,20 @@ async fn an_unread_response_holds_its_budget_until_it_is_cancelled() {
 #[tokio::test]
 async fn a_drain_ends_feeds_finishes_requests_and_rejects_new_ones() {
     let server = Server::start(Limits { drain_time: NEVER, ..Limits::default() }).await;
-    let (mut client, fake) = (server.client().await, &server.served.fake);
+    let (mut client, tap) = (server.client().await, &server.served.tap);
     let mut feed = client.send(request("GET", FEED), &[]).await;
     feed.recv_response().await.unwrap();
-    fake.hold(true);
-    let before = fake.asked();
+    tap.hold(true);
+    let before = tap.asked();
     let bet = client.send(request("POST", PLACE), &[BET]).await;
-    until(|| fake.asked() > before).await;
+    until(|| tap.asked() > before).await;
     server.served.stop.cancel();
     while feed.recv_data().await.unwrap().is_some() {}
     let late = client.send(request("POST", PLACE), &[BET]).await.recv_response().await.unwrap_err();
     assert!(late.to_string().contains("H3_REQUEST_REJECTED"), "{late}");
     assert!(!server.task.is_finished());
-    fake.hold(false);
-    assert_eq!((read(bet).await.status().as_u16(), fake.asked()), (200, before + 1));
+    tap.hold(false);
+    assert_eq!((read(bet).await.status().as_u16(), tap.asked()), (200, before + 1));
     assert_eq!(close_code(&client.connection).await, Code::H3_NO_ERROR);
     server.task.await.unwrap();
 }

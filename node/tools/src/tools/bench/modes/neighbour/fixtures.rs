@@ -3,13 +3,16 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use hyper::Method;
 use serde_json::{Value, json};
-use stakehold_actors::domain::{trading::ladder::Tick, types::AccountId};
+use stakehold_actors::domain::{
+    trading::ladder::Tick,
+    types::{AccountId, MarketId},
+};
 
 use super::{Bench, forms};
 use crate::{
-    client::{ClientError, HttpClient},
+    client::{ClientError, HttpClient, rest},
+    protocol::endpoints::{Prepared, batches, markets, sportsbook},
     tools::bench::{
         fill::FilledMarket,
         setup::{fund_wallet, retry},
@@ -91,16 +94,16 @@ impl Fixtures {
         let settled = staff.open_market(2, json!({})).await?;
         staff.place(other, settled, copies(order(1, "LAY", 200))).await?;
         staff.place(account, settled, copies(order(1, "BACK", 200))).await?;
-        staff.post(&format!("/v1/markets/{settled}/settle"), json!({ "winners": [1] })).await?;
+        staff.post(markets::SETTLE.at(MarketId(settled)), json!({ "winners": [1] })).await?;
 
         let offered = staff.offer_odds().await?;
         let mut ticket = forms::ticket(&offered);
         ticket["account"] = account.0.into();
-        let ticket = number(&staff.post("/v1/tickets", ticket).await?["ticket"])?;
+        let ticket = number(&staff.post(sportsbook::PLACE.at(()), ticket).await?["ticket"])?;
 
         let token = retry(|| operator.issue_token(account)).await?;
         let followed = workload.markets.iter().take(FOLLOWED_MAX).map(|market| market.0).collect();
-        let event = number(&operator.get::<Value>(&format!("/v1/markets/{large}")).await?["event"])?;
+        let event = number(&staff.market(large).await?["event"])?;
         Ok(Self { account, token, large, deep, auction, settled, offered, followed, event, order: first, ticket })
     }
 }
@@ -112,15 +115,20 @@ struct Operator<'a> {
 }
 
 impl Operator<'_> {
-    async fn send(&self, method: Method, path: &str, body: &Value) -> Result<Value, ClientError> {
-        let answer = retry(|| self.client.exchange(method.clone(), path, body.to_string().into())).await?;
+    async fn send<B, A>(&self, request: Prepared<B, A>, body: &Value) -> Result<Value, ClientError> {
+        let Prepared { method, path, .. } = request;
+        let answer = retry(|| self.client.exchange(method.clone(), &path, body.to_string().into())).await?;
         serde_json::from_slice(&answer)
             .map_err(|error| ClientError::Protocol(format!("{path} answers no JSON: {error}.")))
     }
 
-    async fn post(&self, path: &str, mut body: Value) -> Result<Value, ClientError> {
+    async fn market(&self, market: u64) -> Result<Value, ClientError> {
+        rest::read(&self.client.fetch(markets::MARKET.at(MarketId(market))).await?)
+    }
+
+    async fn post<B, A>(&self, request: Prepared<B, A>, mut body: Value) -> Result<Value, ClientError> {
         body["reference"] = format!("neighbour-{}", self.calls.fetch_add(1, Ordering::Relaxed)).into();
-        self.send(Method::POST, path, &body).await
+        self.send(request, &body).await
     }
 
     /// Returns the id of one of the orders.
@@ -128,7 +136,7 @@ impl Operator<'_> {
         let mut placed = Value::Null;
         for orders in orders.chunks(200) {
             let body = json!({ "account": account.0, "orders": orders });
-            placed = self.post(&format!("/v1/markets/{market}/orders/batch"), body).await?;
+            placed = self.post(batches::PLACE.at(MarketId(market)), body).await?;
         }
         number(&placed["orders"][0]["order"])
     }
@@ -137,8 +145,8 @@ impl Operator<'_> {
         let runners: Vec<_> = (1..=runners).map(|id| json!({ "id": id, "name": format!("runner {id}") })).collect();
         let event = 1 + self.calls.load(Ordering::Relaxed);
         let body = json!({ "name": "neighbour", "event": event, "runners": runners, "flags": flags });
-        let market = number(&self.post("/v1/markets", body).await?["market"])?;
-        self.send(Method::POST, &format!("/v1/markets/{market}/open"), &json!({})).await?;
+        let market = number(&self.post(markets::CREATE_MARKET.at(()), body).await?["market"])?;
+        self.send(markets::OPEN.at(MarketId(market)), &json!({})).await?;
         Ok(market)
     }
 
@@ -146,16 +154,16 @@ impl Operator<'_> {
         const AMPLE: u64 = 100_000_000_000;
         const FAR_OFF: &str = "9999-01-01T00:00:00Z";
         let terms = json!({ "bankroll": AMPLE, "max_return": AMPLE, "min_stake": 1 });
-        self.send(Method::PUT, "/v1/sportsbook", &terms).await?;
+        self.send(sportsbook::SET_TERMS.at(()), &terms).await?;
         let mut markets = Vec::new();
         for _ in 0..TICKET_LEGS {
             let market = self.open_market(2, json!({})).await?;
             let limits = json!({ "singles_limit": AMPLE, "multiples_limit": AMPLE });
-            self.send(Method::PUT, &format!("/v1/markets/{market}/offer"), &limits).await?;
-            let epoch = number(&self.client.get::<Value>(&format!("/v1/markets/{market}")).await?["epoch"])?;
+            self.send(sportsbook::SET_OFFER.at(MarketId(market)), &limits).await?;
+            let epoch = number(&self.market(market).await?["epoch"])?;
             let prices = [1, 2].map(|runner| json!({ "runner": runner, "price": ODDS }));
             let odds = json!({ "epoch": epoch, "sequence": 1, "prices": prices, "valid_until": FAR_OFF });
-            self.send(Method::PUT, &format!("/v1/markets/{market}/odds"), &odds).await?;
+            self.send(sportsbook::SET_ODDS.at(MarketId(market)), &odds).await?;
             markets.push(market);
         }
         Ok(markets)

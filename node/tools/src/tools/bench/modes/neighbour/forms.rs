@@ -6,9 +6,10 @@
 use bytes::Bytes;
 use hyper::Method;
 use serde_json::{Value, json};
+use stakehold_actors::domain::types::MarketId;
 
 use super::fixtures::{Fixtures, ODDS, far_order};
-use crate::client::ClientError;
+use crate::{client::ClientError, protocol::endpoints};
 
 /// These empty or close the account, so they come last, in this order.
 const LAST: [&str; 3] = ["cancel_all", "time_out", "exclude"];
@@ -120,7 +121,7 @@ fn query(name: &str, fixtures: &Fixtures) -> String {
 fn body(route: &Route, market: u64, fixtures: &Fixtures) -> Result<Body, ClientError> {
     let on_new_orders = |count, make| {
         let orders = json!({ "orders": vec![far_order(); count] }).to_string().into();
-        Ok(Body::OnNewOrders { place: (format!("/v1/markets/{market}/orders"), orders), make })
+        Ok(Body::OnNewOrders { place: (endpoints::orders::PLACE.at(MarketId(market)).path, orders), make })
     };
     fn each(ids: &[u64], item: fn(u64) -> Value) -> Option<Value> {
         Some(json!({ "orders": ids.iter().copied().map(item).collect::<Vec<_>>() }))
