@@ -25,7 +25,7 @@ pub(super) struct Restatements {
     /// The orders that were corrected after the result. What is filed of them may be older.
     pub orders: BTreeMap<OrderId, Amounts>,
     pub packed: Packed,
-    /// What stands of the matches of which a slice is void. A snapshot stores it after the supplement.
+    /// What stands of the matches of which a slice is void. A snapshot stores it after the holds.
     #[serde(skip)]
     pub sliced: BTreeMap<(u16, u32), Minor>,
 }

@@ -68,7 +68,7 @@ impl Markets {
         if markets.len() > EVENT_MARKETS_MAX { Err(Refusal::EventTooLarge) } else { Ok(markets) }
     }
 
-    /// Those of the named markets, or of all, whose terms nobody has accepted yet.
+    /// Those of the named markets, or of all, in which no customer has placed an order yet.
     pub(crate) fn without_orders(&self, event: EventId, named: &[MarketId]) -> Result<Vec<MarketId>, Refusal> {
         let all = self.markets_in(event)?;
         if named.iter().any(|id| !all.contains(id)) {
