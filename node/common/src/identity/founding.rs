@@ -10,6 +10,18 @@ use stakehold_raft::{Cells, Grouping, NodeId, topology::Topology};
 use super::{ClusterId, FORMAT_SHARED};
 use crate::{config::is_host_port, sys::files};
 
+/// Replicas per cell, if there are enough nodes.
+pub const REPLICAS: u16 = 3;
+/// The fewest cells that a cluster gets by default.
+pub const CELLS: u16 = 16;
+/// With fewer, one cell more or less would make the nodes' loads uneven.
+const CELLS_PER_NODE: u16 = 4;
+
+/// The default number of cells.
+pub fn cells_for(nodes: u16) -> u16 {
+    (nodes * CELLS_PER_NODE).next_power_of_two().max(CELLS)
+}
+
 /// An unusable founding record.
 #[derive(Debug, thiserror::Error)]
 pub enum FoundingError {

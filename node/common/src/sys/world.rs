@@ -86,7 +86,7 @@ impl Fate for NodeFate {
 
 /// Task polls between I/O polls on a busy node: about 1 ms of work. Input that arrives meanwhile is handled as one
 /// batch. With tokio's default of 61, a bet costs 3 % more.
-const EVENT_INTERVAL: u32 = 200;
+pub const EVENT_INTERVAL: u32 = 200;
 
 /// Runs `work` on a single-threaded runtime. The actors rely on its order of tasks.
 pub fn on_runtime<T>(work: impl Future<Output = T>) -> T {

@@ -6,6 +6,8 @@
 mod check;
 mod cluster;
 mod exchange_ports;
+#[cfg(feature = "test-util")]
+pub mod in_memory;
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -17,10 +19,10 @@ use stakehold_actors::{
 use stakehold_raft::{
     CellId, HostConfig, NodeId,
     disk::RealDisk,
-    host::HostError,
+    host::{Cluster, HostError},
     placement::Member,
     seal::Keyring,
-    seam::{Clock, World},
+    seam::{Clock, Inbound, World},
     topology::NodeState,
 };
 use tokio::{net::TcpListener, sync::mpsc, task::JoinHandle};
@@ -195,17 +197,10 @@ impl Node {
             fate: Arc::new(fate),
         };
         let found = data.standing() == Standing::Founding;
-        let limits = ExchangeLimits {
-            account_work_ms: config.limits.account_work_ms,
-            resting_orders: config.limits.resting_orders,
-            ballot: Some(Arc::new(cluster::ballot(&config, &founding))),
-            ..ExchangeLimits::default()
-        };
-        let cell = |id, cells| Cell::new(id, cells).for_clients();
         let host_config = host_config(&config, &founding, keys.clone(), found);
-        let cluster_config = cluster::cluster_config(&founding, &host_config, authority.is_some());
         let (kernel, cluster, inbound) =
-            Kernel::start_elastic(world, (host_config, cluster_config), limits, cell).await?;
+            start_kernel(world, &config, &founding, host_config, authority.is_some()).await?;
+
         if kernel.host.state() == NodeState::Removed {
             kernel.host.stop().await;
             return Err(StartError::Removed { node: config.node });
@@ -358,14 +353,34 @@ impl Node {
     }
 }
 
-/// Waits for founding or rejoining to complete, then records that in the data directory.
-async fn settle(kernel: Kernel, mut data: DataDir, founding: Founding) {
-    let record = Record {
+async fn start_kernel(
+    world: World,
+    config: &Config,
+    founding: &FoundingRecord,
+    host: HostConfig,
+    can_sign: bool,
+) -> Result<(Kernel, Arc<Cluster<Cell>>, Arc<dyn Inbound>), HostError> {
+    let limits = ExchangeLimits {
+        account_work_ms: config.limits.account_work_ms,
+        resting_orders: config.limits.resting_orders,
+        ballot: Some(Arc::new(cluster::ballot(config, founding))),
+        ..ExchangeLimits::default()
+    };
+    let cluster = cluster::cluster_config(founding, &host, can_sign);
+    Kernel::start_elastic(world, (host, cluster), limits, |id, cells| Cell::new(id, cells).for_clients()).await
+}
+
+fn record(founding: Founding) -> Record {
+    Record {
         operator_token_hash: founding.operator_token_hash,
         cluster: founding.cluster.to_string(),
         members: founding.members.into_iter().map(|member| (member.id, member.zone)).collect(),
-    };
-    kernel.settle(&record).await;
+    }
+}
+
+/// Waits for founding or rejoining to complete, then records that in the data directory.
+async fn settle(kernel: Kernel, mut data: DataDir, founding: Founding) {
+    kernel.settle(&record(founding)).await;
     if data.standing() != Standing::Member
         && let Err(error) = data.settled()
     {

@@ -42,7 +42,7 @@ use crate::{
     frontend::service::auth::new_token,
     identity::{
         ClusterId, format_for,
-        founding::{Founding, FoundingRecord, Member, describe_groups, token_hash},
+        founding::{CELLS, Founding, FoundingRecord, Member, REPLICAS, cells_for, describe_groups, token_hash},
         grant_permit_with,
         pki::Authority,
     },
@@ -56,12 +56,7 @@ use crate::{
 
 /// Placeholder for a node's number. Not `{n}`, which clap's help renders as a line break.
 const NUMBER: &str = "{node}";
-/// Replicas per cell, if there are enough nodes.
-const REPLICAS: u16 = 3;
 const NODES_MAX: u16 = 99;
-pub(super) const CELLS: u16 = 16;
-/// With fewer, one cell more or less would make the nodes' loads uneven.
-const CELLS_PER_NODE: u16 = 4;
 
 /// Write keys, certificates and one configuration per node for a new cluster.
 #[derive(Clone, Debug, Args)]
@@ -138,11 +133,6 @@ impl InitCommand {
         }
         run(&self.args, &self.options)
     }
-}
-
-/// The default number of cells.
-pub(super) fn cells_for(nodes: u16) -> u16 {
-    (nodes * CELLS_PER_NODE).next_power_of_two().max(CELLS)
 }
 
 /// Whether `--cells` was typed.

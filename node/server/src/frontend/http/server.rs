@@ -140,7 +140,7 @@ pub(in crate::frontend) fn protocol(api: &Api) -> auto::Builder<TokioExecutor> {
 }
 
 async fn connection(
-    stream: TcpStream,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: IpAddr,
     tls: Option<TlsAcceptor>,
     protocol: auto::Builder<TokioExecutor>,
@@ -159,13 +159,26 @@ async fn connection(
     }
 }
 
+/// Opens a connection without a socket or TLS, and returns the client's end.
+#[cfg(feature = "test-util")]
+pub(crate) fn connect_in_memory(
+    api: &Arc<Api>,
+    slots: &Arc<Semaphore>,
+    peer: SocketAddr,
+) -> Option<tokio::io::DuplexStream> {
+    const BUFFER_BYTES: usize = 1 << 20;
+    let (client, server) = tokio::io::duplex(BUFFER_BYTES);
+    tokio::spawn(connection(server, peer.ip(), None, protocol(api), Arc::clone(api), admit(api, slots, peer)?));
+    Some(client)
+}
+
 /// `None` if it fails or takes longer than `time`. A drain does not wait for handshakes.
-pub(in crate::frontend) async fn handshake(
+pub(in crate::frontend) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
     tls: &TlsAcceptor,
-    stream: TcpStream,
+    stream: S,
     api: &Api,
     time: Duration,
-) -> Option<TlsStream<TcpStream>> {
+) -> Option<TlsStream<S>> {
     match api.stop.run_until_cancelled(tokio::time::timeout(time, tls.accept(stream))).await? {
         Ok(Ok(stream)) => return Some(stream),
         Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),

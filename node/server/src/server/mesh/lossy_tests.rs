@@ -7,13 +7,9 @@
 //! Time is virtual. TLS keys are random, so nothing here depends on packet contents.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
-    fmt,
-    io::{self, IoSliceMut},
+    collections::BTreeMap,
     net::SocketAddr,
-    pin::Pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    task::{Context, Poll, Waker},
     time::Duration,
 };
 
@@ -22,13 +18,9 @@ use crate::{
         ClusterId,
         pki::{Authority, Credentials},
     },
-    server::mesh::{Limits, Mesh, MeshConfig},
+    server::mesh::{Limits, Mesh, MeshConfig, in_memory::Network},
 };
 use bytes::Bytes;
-use quinn::{
-    AsyncUdpSocket, UdpPoller,
-    udp::{RecvMeta, Transmit},
-};
 use stakehold_raft::{
     NodeId,
     seam::{Class, Inbound, Transport},
@@ -55,107 +47,25 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 // -- the network --
 
 #[derive(Default)]
-struct Inbox {
-    packets: VecDeque<(SocketAddr, Vec<u8>)>,
-    reader: Option<Waker>,
-}
-
-/// What lies between sockets.
-struct Network {
-    seed: u64,
-    inboxes: BTreeMap<SocketAddr, Mutex<Inbox>>,
-    state: Mutex<State>,
-}
-
-#[derive(Default)]
-struct State {
+struct Weather {
     packets: u64,
     lost: u64,
     /// Nothing from the one reaches the other.
     cut: Vec<(SocketAddr, SocketAddr)>,
 }
 
-impl Network {
-    fn send(self: &Arc<Self>, from: SocketAddr, to: SocketAddr, packet: &[u8]) {
-        let mut state = lock(&self.state);
-        state.packets += 1;
-        let choice = draw(self.seed, &[state.packets]);
-        if state.cut.contains(&(from, to)) || choice % 100 < LOST {
-            state.lost += 1;
-            return;
+impl Weather {
+    fn delays(&mut self, seed: u64, from: SocketAddr, to: SocketAddr) -> Vec<Duration> {
+        self.packets += 1;
+        let choice = draw(seed, &[self.packets]);
+        if self.cut.contains(&(from, to)) || choice % 100 < LOST {
+            self.lost += 1;
+            return Vec::new();
         }
         let copies = if (choice >> 8) % 100 < TWICE { 2 } else { 1 };
-        for copy in 0..copies {
-            let delay = LEAST + draw(self.seed, &[state.packets, copy]) % (MOST - LEAST);
-            let (network, packet) = (self.clone(), packet.to_vec());
-            tokio::spawn(async move {
-                tokio::time::sleep(Duration::from_micros(delay)).await;
-                let Some(inbox) = network.inboxes.get(&to) else { return };
-                let mut inbox = lock(inbox);
-                inbox.packets.push_back((from, packet));
-                if let Some(reader) = inbox.reader.take() {
-                    reader.wake();
-                }
-            });
-        }
-    }
-}
-
-struct Socket {
-    address: SocketAddr,
-    network: Arc<Network>,
-}
-
-impl fmt::Debug for Socket {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Socket").field("address", &self.address).finish_non_exhaustive()
-    }
-}
-
-/// There is always room to send.
-#[derive(Debug)]
-struct Room;
-
-impl UdpPoller for Room {
-    fn poll_writable(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncUdpSocket for Socket {
-    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(Room)
-    }
-
-    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        assert_eq!(transmit.segment_size, None, "one packet at a time was asked for");
-        self.network.send(self.address, transmit.destination, transmit.contents);
-        Ok(())
-    }
-
-    fn poll_recv(
-        &self,
-        cx: &mut Context<'_>,
-        bufs: &mut [IoSliceMut<'_>],
-        meta: &mut [RecvMeta],
-    ) -> Poll<io::Result<usize>> {
-        let mut inbox = lock(&self.network.inboxes[&self.address]);
-        let mut read = 0;
-        for (buf, meta) in bufs.iter_mut().zip(meta) {
-            let Some((from, packet)) = inbox.packets.pop_front() else { break };
-            buf[..packet.len()].copy_from_slice(&packet);
-            *meta = RecvMeta { addr: from, len: packet.len(), stride: packet.len(), ..RecvMeta::default() };
-            read += 1;
-        }
-        if read == 0 {
-            inbox.reader = Some(cx.waker().clone());
-            return Poll::Pending;
-        }
-        Poll::Ready(Ok(read))
-    }
-
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.address)
+        (0..copies)
+            .map(|copy| Duration::from_micros(LEAST + draw(seed, &[self.packets, copy]) % (MOST - LEAST)))
+            .collect()
     }
 }
 
@@ -218,8 +128,7 @@ impl Node {
                 .unwrap();
         let config =
             MeshConfig { node: NodeId(id), cluster: CLUSTER, life: NOW, listen: address, limits: Limits::default() };
-        let socket = Arc::new(Socket { address, network: network.clone() });
-        let mesh = Mesh::over(socket, config, credentials, NOW).unwrap();
+        let mesh = Mesh::over(network.socket(address), config, credentials, NOW).unwrap();
         let (ear, peer_id) = (Arc::new(Ear::default()), NodeId(peer.0));
         mesh.start([(peer_id, peer.1.to_string())].into(), ear.clone()).unwrap();
         Self { mesh, ear, peer: peer_id, sent: BTreeMap::new() }
@@ -251,8 +160,12 @@ async fn speak(nodes: &mut [Node; 2], ms: u64) {
 
 async fn conversation(seed: u64) {
     let addresses: [SocketAddr; 2] = ["10.0.0.1:7000".parse().unwrap(), "10.0.0.2:7000".parse().unwrap()];
-    let inboxes = addresses.map(|address| (address, Mutex::default())).into();
-    let network = Arc::new(Network { seed, inboxes, state: Mutex::default() });
+    let weather = Arc::new(Mutex::new(Weather::default()));
+    let network = Network::start({
+        let weather = weather.clone();
+        move |from, to| lock(&weather).delays(seed, from, to)
+    });
+
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let [a, b] = addresses;
     let mut nodes = [Node::new(&network, 1, a, (2, b), &ca), Node::new(&network, 2, b, (1, a), &ca)];
@@ -264,21 +177,21 @@ async fn conversation(seed: u64) {
     // Short silence is late frames and no more; long silence, one way or both, ends the connection.
     let ends = |nodes: &[Node; 2]| nodes.each_ref().map(|node| lock(&node.ear.0).ends);
     let calm = ends(&nodes);
-    lock(&network.state).cut = vec![(a, b)];
+    lock(&weather).cut = vec![(a, b)];
     speak(&mut nodes, 300).await;
-    lock(&network.state).cut.clear();
+    lock(&weather).cut.clear();
     speak(&mut nodes, 1_000).await;
     assert_eq!(ends(&nodes), calm, "no connection ends by a short silence");
     for cut in [vec![(a, b)], vec![(b, a)], vec![(a, b), (b, a)]] {
         let before = ends(&nodes);
-        lock(&network.state).cut = cut;
+        lock(&weather).cut = cut;
         // The side that still hears notices as much later as the other goes on speaking.
         speak(&mut nodes, 5_000).await;
         for (node, before) in nodes.iter().zip(before) {
             assert!(lock(&node.ear.0).ends > before, "a connection that hears nothing ends");
             assert!(!node.mesh.connected(node.peer));
         }
-        lock(&network.state).cut.clear();
+        lock(&weather).cut.clear();
         speak(&mut nodes, 3_000).await;
         assert!(nodes.iter().all(|node| node.mesh.connected(node.peer)));
     }
@@ -296,7 +209,7 @@ async fn conversation(seed: u64) {
         }
         assert!(heard.gaps > 0, "frames were under way when connections ended");
     }
-    let state = lock(&network.state);
+    let state = lock(&weather);
     assert!(state.lost > 100 && state.packets > 5_000, "{} of {} packets were lost", state.lost, state.packets);
 }
 

@@ -13,6 +13,8 @@
 mod accept;
 mod dial;
 mod frames;
+#[cfg(any(test, feature = "test-util"))]
+pub(crate) mod in_memory;
 mod lane;
 mod peers;
 mod pulse;
