@@ -7,7 +7,7 @@
 //! - Replication: [`network`], [`backlog`], [`transfer`], [`commit_lag`].
 //! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
 //! - Membership: [`founding`], [`members`], [`offspring`].
-//! - Adapters: [`types`], [`codec`], [`runtime`].
+//! - Adapters: [`types`], [`codec`], [`runtime`], [`watch`].
 //!
 //! Batching policy, waiting clients and betting rules do not belong here.
 
@@ -33,6 +33,7 @@ mod state;
 mod stored;
 mod transfer;
 mod types;
+mod watch;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,7 +57,7 @@ use openraft::{
     raft::{AppendEntriesRequest, TransferLeaderRequest},
 };
 use serde::Serialize;
-use tokio::{sync::watch, time::Instant};
+use tokio::time::Instant;
 
 pub(crate) use answers::Answers;
 pub(crate) use applier::DynReplica;
@@ -174,7 +175,7 @@ pub(crate) struct Engine {
     /// The last active leader and when it was last seen. Initially this replica and its start time.
     last_leader: Mutex<(RaftId, Instant)>,
     /// The sender of the append with the highest term so far.
-    newest_leader: watch::Sender<Lead>,
+    newest_leader: tokio::sync::watch::Sender<Lead>,
     commit_lag: Mutex<commit_lag::CommitLag>,
     /// Whether this leader has suspended its heartbeats so that another can be elected. See [`heartbeat`].
     silent: AtomicBool,
@@ -223,7 +224,7 @@ impl Engine {
                 purging: AtomicU64::new(0),
                 shipped: Mutex::default(),
                 last_leader: Mutex::new((id, Instant::now())),
-                newest_leader: watch::Sender::default(),
+                newest_leader: tokio::sync::watch::Sender::default(),
                 commit_lag: Mutex::default(),
                 silent: AtomicBool::new(false),
                 lapsed: AtomicBool::new(false),
@@ -380,7 +381,7 @@ impl Engine {
         let window = self.election * 2;
         let leader = self.raft.metrics().borrow_watched().current_leader;
         if leader == Some(self.id) {
-            return self.members().is_quorum(&self.heard(window));
+            return self.has_heard_quorum(window);
         }
         let (by, at) = *self.last_leader();
         let longer = self.leases.longer(by.node());
@@ -394,7 +395,7 @@ impl Engine {
 
     /// Whether this replica has seen no live leader for `longer_than`.
     pub fn is_leaderless(&self, longer_than: Duration) -> bool {
-        self.last_leader().1.elapsed() > longer_than && !self.members().is_quorum(&self.heard(longer_than))
+        self.last_leader().1.elapsed() > longer_than && !self.has_heard_quorum(longer_than)
     }
 
     fn vote(&self) -> types::RaftVote {
@@ -494,7 +495,7 @@ impl Engine {
         let mut first = std::pin::pin!(first);
         match first.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             std::task::Poll::Ready(()) => None,
-            std::task::Poll::Pending => Some(answer),
+            std::task::Poll::Pending => Some(answer).filter(|_| reply.is_wanted()),
         }
     }
 

@@ -31,8 +31,6 @@ pub struct Journal {
     end: Position,
     /// Of the open volume. Not replicated.
     index: SparseIndex,
-    /// Scratch space for encoding, empty between uses.
-    record: Vec<u8>,
 }
 
 /// The point just after a record. The default is the point before the first.
@@ -73,14 +71,18 @@ impl Default for Journal {
 
 impl Journal {
     fn of(history: History, starts: Vec<Position>, end: Position) -> Self {
-        Self { index: SparseIndex::of(history.open()), history, starts: Arc::new(starts), end, record: Vec::new() }
+        Self { index: SparseIndex::of(history.open()), history, starts: Arc::new(starts), end }
     }
 
     /// Appends a record, and closes the volume if it has reached `volume_bytes`.
     pub fn append<T: Serialize>(&mut self, at: Stamp, record: &T, volume_bytes: usize) {
-        self.record = plain::write(record, std::mem::take(&mut self.record));
-        let place = self.history.put_with(|open| page::write_frame(at, &self.record, open), volume_bytes);
-        self.record.clear();
+        self.append_with(at, |open| plain::write(record, open), volume_bytes);
+    }
+
+    /// As [`append`](Self::append), for a record that `write` appends to the open volume.
+    pub fn append_with(&mut self, at: Stamp, write: impl FnOnce(Vec<u8>) -> Vec<u8>, volume_bytes: usize) {
+        let place = self.history.put_with(|open| page::write_frame(at, write, open), volume_bytes);
+
         self.index.push(place.at);
         self.end = Position { sequence: self.end.sequence + 1, at };
         if place.volume != self.history.closed() {

@@ -134,6 +134,15 @@ pub(crate) struct ReplyTo {
     id: u64,
 }
 
+/// The id of a request that wants no reply. An older release sends one all the same, which matches nothing.
+const NO_REPLY: u64 = 0;
+
+impl ReplyTo {
+    pub fn is_wanted(self) -> bool {
+        self.id != NO_REPLY
+    }
+}
+
 /// Initial buffer capacity in bytes, enough for most frames.
 const TYPICAL_FRAME_BYTES: usize = 512;
 
@@ -259,6 +268,18 @@ impl Mesh {
         id
     }
 
+    /// Sends a request that wants no reply. It is lost without notice if it cannot be sent.
+    pub fn tell(&self, class: Class, to: NodeId, kind: Kind, group: u16, write: impl FnOnce(&mut Vec<u8>)) {
+        let mut guard = self.lock();
+        let inner = &mut *guard;
+        let peer = inner.peers.entry(to).or_default();
+        let full = append(&mut peer.buffers[class as usize], Header { kind, reply: false, group, id: NO_REPLY }, write);
+        let failed = if full { send(&*self.net, to, class, peer, &mut inner.stats) } else { Vec::new() };
+        drop(guard);
+        self.wake.notify_one();
+        fail(failed, Lost::NotConnected);
+    }
+
     /// Abandons a request. Its `done` is dropped without being called.
     pub fn forget(&self, to: NodeId, id: u64) {
         let find = |peer: &mut Peer| peer.pending.iter_mut().find_map(|pending| pending.remove(&id));
@@ -291,6 +312,9 @@ impl Mesh {
     /// Replies to a request. A reply that exceeds the maximum frame size is sent with an empty body, so that the
     /// requester is not left waiting.
     pub fn reply(&self, to: ReplyTo, write: impl FnOnce(&mut Vec<u8>)) {
+        if !to.is_wanted() {
+            return;
+        }
         let mut guard = self.lock();
         let inner = &mut *guard;
         let peer = inner.peers.entry(to.to).or_default();

@@ -4,7 +4,7 @@
 //! since a record cannot be erased.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{journal::Journal, machine::Stamp};
+use stakehold_raft::{journal::Journal, machine::Stamp, plain};
 
 use crate::domain::{
     acts::Act,
@@ -116,5 +116,19 @@ impl Default for Recorder {
 impl Recorder {
     pub(crate) fn append(&mut self, at: Stamp, record: &Record) {
         self.journal.append(at, record, self.volume_bytes);
+    }
+
+    /// Appends a [`Record::Post`]. `encoded` sees the bytes of each posting, so that they need not be encoded twice.
+    pub(crate) fn append_postings(&mut self, at: Stamp, postings: &[Posting], mut encoded: impl FnMut(&[u8])) {
+        const POST: u8 = 2;
+        let write = |volume| {
+            postings.iter().fold(plain::write(&(POST, postings.len()), volume), |volume, posting| {
+                let start = volume.len();
+                let volume = plain::write(posting, volume);
+                encoded(&volume[start..]);
+                volume
+            })
+        };
+        self.journal.append_with(at, write, self.volume_bytes);
     }
 }

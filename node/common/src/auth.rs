@@ -59,7 +59,9 @@ pub fn claimed(token: &str) -> Option<Principal> {
             (Principal::Account(AccountId(account.parse().ok()?)), secret)
         }
     };
-    (secret.len() == 64 && secret.bytes().all(|b| b.is_ascii_hexdigit())).then_some(principal)
+    // Without an early exit, the compiler tests many digits at once.
+    (secret.len() == 64 && secret.bytes().fold(true, |is_hex, byte| is_hex & byte.is_ascii_hexdigit()))
+        .then_some(principal)
 }
 
 #[cfg(test)]

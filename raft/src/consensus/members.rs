@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use openraft::{ChangeMembers, EmptyNode, ServerState, async_runtime::WatchReceiver, raft::Precondition};
 use openraft_rt::Instant as _;
+use openraft_rt_tokio::TokioInstant;
 use tokio::time::Instant;
 
 use super::{
@@ -49,9 +50,13 @@ impl Members {
 
     /// Whether `healthy` contains a majority of every voter set.
     pub fn is_quorum(&self, healthy: &BTreeSet<RaftId>) -> bool {
-        !self.configs.is_empty()
-            && self.configs.iter().all(|config| config.intersection(healthy).count() > config.len() / 2)
+        is_quorum(&self.configs, |id| healthy.contains(&id))
     }
+}
+
+fn is_quorum(configs: &[BTreeSet<RaftId>], counts: impl Fn(RaftId) -> bool) -> bool {
+    !configs.is_empty()
+        && configs.iter().all(|config| config.iter().filter(|id| counts(**id)).count() > config.len() / 2)
 }
 
 /// What a leader saw when it decided on a change. The change fails if the leader or the membership is another by then.
@@ -113,9 +118,20 @@ impl Engine {
     }
 
     /// Whether this replica and `others` form a quorum.
-    pub(super) fn is_quorum_with(&self, mut others: BTreeSet<RaftId>) -> bool {
-        others.insert(self.id);
-        self.members().is_quorum(&others)
+    pub(super) fn is_quorum_with(&self, others: BTreeSet<RaftId>) -> bool {
+        let metrics = self.raft.server_metrics();
+        let m = metrics.borrow_watched();
+        is_quorum(m.membership_config.get_joint_config(), |id| id == self.id || others.contains(&id))
+    }
+
+    /// On the leader: whether the replicas that it has [`heard`](Self::heard) form a quorum.
+    pub(super) fn has_heard_quorum(&self, recently: Duration) -> bool {
+        let metrics = self.raft.metrics();
+        let (m, now) = (metrics.borrow_watched(), TokioInstant::now());
+        let replied = |id| *m.heartbeat.as_ref()?.get(&id)?;
+        let is_heard =
+            |id| id == self.id || replied(id).is_some_and(|at| now.saturating_duration_since(*at) <= recently);
+        is_quorum(m.membership_config.get_joint_config(), is_heard)
     }
 
     /// On the leader: itself and the replicas that replied within `recently`.

@@ -250,10 +250,15 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
             reached!("link.backlog_as_bulk");
             links.answers.sending_backlog(*target, committed.index);
         }
-        let answer = links.mesh.call_as(self.mode.class(), target.node(), Kind::Append, links.group, |to| {
+        let write = |to: &mut Vec<u8>| {
             codec::put_target(to, *target);
             codec::put_append(to, request);
-        });
+        };
+        // After entries, an empty request carries only the commit index. If it is lost, the next heartbeat has that too.
+        if request.entries.is_empty() && self.entries_sent.is_some() {
+            return links.mesh.tell(self.mode.class(), target.node(), Kind::Append, links.group, write);
+        }
+        let answer = links.mesh.call_as(self.mode.class(), target.node(), Kind::Append, links.group, write);
         self.in_flight.push_back(InFlight { answer, sent: links.answers.sending(request.vote.leader_id.term) });
     }
 

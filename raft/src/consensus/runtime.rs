@@ -7,9 +7,10 @@
 use std::{fmt, future::Future, pin::Pin, sync::Arc, task, time::Duration};
 
 use openraft_rt::{AsyncRuntime, Instant};
-use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime, TokioWatch};
+use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
 use rand::TryRng;
 
+use super::watch::Watch;
 use crate::{seam::Entropy, timer};
 
 tokio::task_local! {
@@ -114,7 +115,7 @@ impl AsyncRuntime for SeededRuntime {
     type Timeout<R, T: Future<Output = R> + Send> = timer::Timeout<T>;
     type ThreadLocalRng = NodeRng;
     type Mpsc = TokioMpsc;
-    type Watch = TokioWatch;
+    type Watch = Watch;
     type Oneshot = TokioOneshot;
     type Mutex<T: Send + 'static> = TokioMutex<T>;
 

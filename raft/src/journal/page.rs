@@ -34,9 +34,16 @@ impl Page {
     }
 }
 
-pub(super) fn write_frame(at: Stamp, record: &[u8], volume: Vec<u8>) -> Vec<u8> {
-    let mut volume = plain::write(&(at, record.len()), volume);
-    volume.extend_from_slice(record);
+pub(super) fn write_frame(at: Stamp, record: impl FnOnce(Vec<u8>) -> Vec<u8>, volume: Vec<u8>) -> Vec<u8> {
+    /// Shorter lengths take one byte.
+    const LONG: usize = 128;
+    let volume = plain::write(&(at, 0_u8), volume);
+    let start = volume.len();
+    let mut volume = record(volume);
+    match volume.len() - start {
+        length @ ..LONG => volume[start - 1] = length as u8,
+        length => drop(volume.splice(start - 1..start, plain::write(&length, Vec::new()))),
+    }
     volume
 }
 

@@ -176,7 +176,7 @@ pub(super) fn assemble(
     let body_len = buf.len() - HEADER;
     let body_crc = body_checksum(seed, place, &buf[HEADER..]);
     let total = extent(body_len, groups.len()) as usize;
-    buf.resize(total, FILLER);
+    pad::<FILLER>(&mut buf, total);
     let ids_at = total - HEADER - 2 * groups.len();
     for (i, group) in groups.iter().enumerate() {
         buf[ids_at + 2 * i..][..2].copy_from_slice(&group.to_le_bytes());
@@ -197,6 +197,15 @@ pub(super) fn assemble(
     buf[..HEADER].copy_from_slice(&encoded);
     buf[total - HEADER..].copy_from_slice(&encoded);
     Bytes::from(buf)
+}
+
+/// Lengthens `buf` to `len` bytes. Valgrind would count an instruction for each byte of a `resize`.
+pub(super) fn pad<const BYTE: u8>(buf: &mut Vec<u8>, len: usize) {
+    const PIECE: usize = 2_048;
+    buf.reserve_exact(len - buf.len());
+    while buf.len() < len {
+        buf.extend_from_slice(&const { &[BYTE; PIECE] }[..PIECE.min(len - buf.len())]);
+    }
 }
 
 fn body_checksum(seed: Seed, place: Position, body: &[u8]) -> u32 {

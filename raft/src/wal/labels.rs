@@ -149,7 +149,7 @@ impl Mark {
             out.extend_from_slice(&group.to_le_bytes());
         }
         out.extend_from_slice(&self.open_to.to_le_bytes());
-        out.resize(BLOCK as usize, 0);
+        super::batch::pad::<0>(&mut out, BLOCK as usize);
         let crc = seed.checksum(&[&out[12..]]);
         out[8..12].copy_from_slice(&crc.to_le_bytes());
         Bytes::from(out)

@@ -225,7 +225,12 @@ async fn prepare_for_writing(
             let was_longer = |mark: &Mark| mark.durable.segment == file.id && mark.open_to > file.len;
             let is_whole = file.end <= file.len && !replay.marks.iter().flatten().any(was_longer);
             if tail.clean && is_whole && !replay.index.has_hole(file.id) {
-                active = Some(Active { id: file.id, len: file.len, next: file.end });
+                active = Some(Active {
+                    id: file.id,
+                    file: segment_file(dir, file.id).into(),
+                    len: file.len,
+                    next: file.end,
+                });
             }
         }
         let is_spare = file.empty && beyond;

@@ -45,6 +45,7 @@ const INJECTED_DELAY: Duration = Duration::from_millis(5);
 #[derive(Debug)]
 pub(super) struct Active {
     pub id: u64,
+    pub file: Arc<str>,
     pub len: u64,
     pub next: u64,
 }
@@ -435,7 +436,7 @@ impl Writer {
         };
         let data = batch::assemble(buf, &batch.groups, self.seed, place, self.number, self.durable, version);
         let bytes = data.len() as u64;
-        let file = segment_file(&self.config.dir, active.id);
+        let file = active.file.clone();
         if seldom!("wal.slow_sync") {
             timer::sleep(INJECTED_DELAY).await;
         }
@@ -483,7 +484,7 @@ impl Writer {
             let disk = &self.world.disk;
             self.shared.retry_while_full(&file, || disk.create(&file, needed)).await?;
         }
-        Ok(Active { id, len: needed.max(self.config.segment_bytes), next: 0 })
+        Ok(Active { id, file: file.into(), len: needed.max(self.config.segment_bytes), next: 0 })
     }
 
     /// Records the durable position in the mark. Returns `false` if the log has failed.

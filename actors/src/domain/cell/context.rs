@@ -14,6 +14,7 @@ use crate::domain::{
     base::{Base, Mandate},
     command::{Approvals, Effect, Message},
     ledger::Account,
+    reads::views::Few,
     records::Recorder,
     state::{State, Subjects},
     types::{AccountId, MarketId},
@@ -92,17 +93,17 @@ const MERGE_WITHIN: usize = 32;
 
 /// Lines grouped by destination cell and market. A sorted vector beats a map here, since a bet typically adds at most
 /// one line.
-pub(super) struct LineBatches<L>(Vec<((CellId, MarketId), Vec<L>)>);
+pub(super) struct LineBatches<L>(Vec<((CellId, MarketId), Few<L>)>);
 
 impl<L> LineBatches<L> {
     pub(super) fn add(&mut self, to: CellId, market: MarketId, line: L) {
         match self.0.binary_search_by_key(&(to, market), |(target, _)| *target) {
             Ok(at) => self.0[at].1.push(line),
-            Err(at) => self.0.insert(at, ((to, market), vec![line])),
+            Err(at) => self.0.insert(at, ((to, market), Few::from([line]))),
         }
     }
 
-    fn take(&mut self) -> Vec<((CellId, MarketId), Vec<L>)> {
+    fn take(&mut self) -> Vec<((CellId, MarketId), Few<L>)> {
         std::mem::take(&mut self.0)
     }
 }
@@ -155,8 +156,7 @@ impl Context<'_> {
         Account::Transit { from, to: self.id }
     }
 
-    /// Sends the accumulated transfers and records the postings.
-    fn finish(&mut self) {
+    fn send_transfers(&mut self) {
         for ((to, market), lines) in self.credits.take() {
             reached!("money.sent_back");
             for chunk in lines.chunks(max_lines()) {
@@ -177,11 +177,17 @@ impl Context<'_> {
                 }
             }
         }
+    }
+
+    /// Sends the accumulated transfers and records the postings.
+    fn finish(&mut self) {
+        if !(self.credits.0.is_empty() && self.collects.0.is_empty() && self.left.0.is_empty()) {
+            self.send_transfers();
+        }
         assert!(self.debts.paid.is_empty(), "every market has been told what its debtors have paid");
         let mut postings = std::mem::take(&mut self.ledger.open);
         for posting in &postings {
             self.ledger.posted.post(posting);
-            self.ledger.journal.note(posting);
         }
         self.record_postings(&postings);
         if self.quiet {

@@ -6,7 +6,7 @@ use super::context::Context;
 use crate::domain::{
     ledger::{Posting, log::SaltSecret},
     market::Changes,
-    reads::views::{Few, MarketView},
+    reads::views::MarketView,
     records::{LINES_MAX, Record},
     types::{MarketId, Refusal, validation::NAME_CHARS_MAX},
 };
@@ -18,9 +18,14 @@ impl Context<'_> {
         }
     }
 
+    /// Also extends the ledger's hash chain.
     pub(super) fn record_postings(&mut self, postings: &[Posting]) {
+        let chain = &mut self.base.ledger.journal;
+        if !self.base.rules.journal {
+            return postings.iter().for_each(|posting| chain.note(posting));
+        }
         for chunk in postings.chunks(LINES_MAX) {
-            self.record(&Record::Post(Few::from(chunk)));
+            self.recorder.append_postings(self.now, chunk, |posting| chain.note_encoded(posting));
         }
     }
 

@@ -138,7 +138,7 @@ impl Context<'_> {
         act: impl FnOnce(&mut Market, &mut Changes) -> R,
     ) -> Option<R> {
         let Base { markets, ledger, .. } = &mut *self.base;
-        let mut changes = std::mem::take(&mut markets.changes);
+        let mut changes = markets.changes.take().unwrap_or_default();
         let market = Arc::make_mut(&mut markets.slot_mut(id)?.market);
         let before = (market.margins_total(), market.clearing(), market.sequence());
         let version = market.version();
@@ -179,7 +179,7 @@ impl Context<'_> {
         }
         self.apply_changes(id, kinds, &changes);
         changes.clear();
-        self.markets.changes = changes;
+        self.markets.changes = Some(changes);
         Some(result)
     }
 

@@ -53,12 +53,11 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
         prefetch::past_end(&self.bytes, PREFETCH_BYTES);
     }
 
-    /// Removes the oldest value, if any.
-    pub(crate) fn drop_front(&mut self) {
-        if let Some(len) = self.bytes.first() {
-            self.bytes.drain(..=usize::from(*len));
-            self.len -= 1;
-        }
+    /// Removes and returns up to `count` of the oldest values.
+    pub(crate) fn take_front(&mut self, count: usize) -> Self {
+        let (len, end) = (count.min(self.len), self.raw().take(count).map(|raw| 1 + raw.0.len()).sum::<usize>());
+        self.len -= len;
+        Self { bytes: self.bytes.drain(..end).collect(), len, of: PhantomData }
     }
 
     /// Iterates from oldest to newest.
@@ -139,10 +138,10 @@ mod tests {
     #[test]
     fn behaves_and_encodes_as_an_unpacked_list() {
         let (mut packed, mut plain) = (PackedList::default(), VecDeque::new());
-        packed.drop_front();
+        packed.take_front(1);
         for n in 0..300 {
             if plain.len() == 50 {
-                packed.drop_front();
+                packed.take_front(1);
                 plain.pop_front();
             }
             packed.push_back(&value(n));

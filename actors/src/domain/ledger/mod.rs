@@ -180,7 +180,11 @@ pub struct Journal {
 
 impl Journal {
     pub fn note(&mut self, posting: &Posting) {
-        self.open = plain::write(posting, std::mem::take(&mut self.open));
+        self.note_encoded(&plain::write(posting, Vec::new()));
+    }
+
+    pub(crate) fn note_encoded(&mut self, posting: &[u8]) {
+        self.open.extend_from_slice(posting);
         self.postings += 1;
         if self.postings.is_multiple_of(BLOCK) {
             self.sealed = self.hash();

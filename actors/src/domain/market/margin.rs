@@ -57,7 +57,10 @@ impl MarginRule {
     pub fn margin_after(self, account: Option<&Account>, runner: u16, changes: &[Resize]) -> Minor {
         let empty = (Positions::default(), Stakes::default());
         let (positions, stakes) = account.map_or((&empty.0, &empty.1), |account| (&account.positions, &account.stakes));
-        let (mut position, mut changed) = (positions.get(runner), stakes.on_runner(runner));
+        // An unmatched back does not change the stakes.
+        let has_lays = changes.iter().any(|change| change.side == Side::Lay);
+        let (mut position, mut changed) =
+            (positions.get(runner), if has_lays { stakes.on_runner(runner) } else { Stakes::default() });
         for change in changes {
             self.resize(&mut position, &mut changed, *change);
         }
@@ -68,7 +71,7 @@ impl MarginRule {
         }
         let others = positions.iter().filter(|&(other, _)| other != runner);
         let others = others.map(|(other, position)| self.counted(stakes, other, position));
-        self.outcomes.exposure(others.chain([self.counted(&changed, runner, position)]))
+        self.outcomes.exposure(others.chain([self.counted(if has_lays { &changed } else { stakes }, runner, position)]))
     }
 
     pub fn resize(self, position: &mut Position, stakes: &mut Stakes, change: Resize) {

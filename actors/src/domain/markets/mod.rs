@@ -65,7 +65,7 @@ pub struct Markets {
     pub(crate) cancels: Buckets<AccountId, u64>,
     pub(crate) interruptions: Arc<Interruptions>,
     /// A scratch buffer, empty between uses.
-    pub(crate) changes: Changes,
+    pub(crate) changes: Option<Box<Changes>>,
 }
 
 impl Markets {

@@ -79,6 +79,16 @@ impl List {
         Record { content: self.content(number), verdict }
     }
 
+    /// Whether the verdict [has an order](Stored::order_id). It reads only the variant.
+    pub fn is_acceptance(&self, number: u32) -> bool {
+        const RESTED: u8 = 0;
+        const ACCEPTED: u8 = 1;
+        const CASHED_OUT: u8 = 7;
+        let is_acceptance = matches!(self.entry(number)[KEY + CONTENT], RESTED | ACCEPTED | CASHED_OUT);
+        debug_assert_eq!(is_acceptance, self.record(number).verdict.order_id().is_some());
+        is_acceptance
+    }
+
     /// Appends a verdict and returns its index.
     pub fn push(&mut self, key: &Key, content: u64, verdict: &Stored) -> u32 {
         self.append(|bytes| {

@@ -276,7 +276,7 @@ impl References {
 
     /// A call whose first order was accepted needs no marker.
     fn is_pinned(&self, call: Key) -> bool {
-        self.verdict(call).is_some_and(|first| first.order_id().is_some())
+        self.number(&call).is_some_and(|first| self.list.is_acceptance(first))
             || self.number(&call.acceptance_marker()).is_some()
     }
 

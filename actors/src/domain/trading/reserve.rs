@@ -9,6 +9,8 @@
 //!
 //! `docs/exchange-rules.md` gives the formulas with examples.
 
+use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
+
 use smallvec::SmallVec;
 
 use super::position::Position;
@@ -40,9 +42,45 @@ struct Levels {
     levels: SmallVec<Level, 1>,
     /// Liabilities, in hundredths, of lays whose price is not known yet, so that no back covers them.
     unpriced: i128,
-    /// The most that the account loses if the runner wins, after any reductions. Cached from the other fields.
-    liability: Minor,
+    removals: Removals,
+    liability: Cached,
 }
+
+/// An amount that is calculated when it is first needed, since an order changes the stakes several times.
+#[derive(Debug)]
+struct Cached(AtomicI64);
+
+impl Cached {
+    const UNKNOWN: i64 = -1;
+
+    fn get_or(&self, calculate: impl FnOnce() -> Minor) -> Minor {
+        if self.0.load(Relaxed) == Self::UNKNOWN {
+            self.0.store(calculate().0, Relaxed);
+        }
+        Minor(self.0.load(Relaxed))
+    }
+}
+
+impl Default for Cached {
+    fn default() -> Self {
+        Self(Self::UNKNOWN.into())
+    }
+}
+
+impl Clone for Cached {
+    fn clone(&self) -> Self {
+        Self(self.0.load(Relaxed).into())
+    }
+}
+
+/// The amount follows from other fields.
+impl PartialEq for Cached {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Cached {}
 
 impl Levels {
     fn change(&mut self, price: u32, change: impl FnOnce(&mut Level)) {
@@ -57,15 +95,18 @@ impl Levels {
         }
     }
 
-    fn update_liability(&mut self, removals: Removals) {
-        let mut loss = self.loss_by_price();
-        // An unpriced lay can match any stake, and the allowance for rounding grows with the stake.
-        if let Some(removals) = removals.filter(|_| loss > 0 && self.unpriced == 0)
-            && self.levels.iter().any(|level| level.back_fills > 0)
-        {
-            loss = loss.min(self.loss_by_scale(removals.into()));
-        }
-        self.liability = Minor(i64::try_from(loss).expect("a liability is bounded by the market's volume"));
+    /// The most that the account loses if the runner wins, after any reductions.
+    fn liability(&self) -> Minor {
+        self.liability.get_or(|| {
+            let mut loss = self.loss_by_price();
+            // An unpriced lay can match any stake, and the allowance for rounding grows with the stake.
+            if let Some(removals) = self.removals.filter(|_| loss > 0 && self.unpriced == 0)
+                && self.levels.iter().any(|level| level.back_fills > 0)
+            {
+                loss = self.loss_by_scale(removals, loss);
+            }
+            Minor(i64::try_from(loss).expect("a liability is bounded by the market's volume"))
+        })
     }
 
     /// Over each gap between two prices, the account pays on the lay stake above it that no back above it covers.
@@ -84,31 +125,42 @@ impl Levels {
     /// is that high, less one minor unit for the floor on its winnings.
     ///
     /// The loss is convex except where a back stops counting, so only those factors and 1 are tried. Prices are in
-    /// halves of a hundredth here, and a factor is `times / over`.
-    fn loss_by_scale(&self, removals: i128) -> u128 {
-        let (par, lowest) = (2 * i128::from(PAR), 2 * i128::from(PAR + 1));
-        let price = |level: &Level| 2 * i128::from(level.price);
-        let all_lays: i128 = self.levels.iter().map(|level| i128::from(level.lays.0)).sum();
+    /// halves of a hundredth here, and a factor is `times / over`. The result is at most `most`.
+    fn loss_by_scale(&self, removals: u16, most: u128) -> u128 {
+        let (par, lowest, removals) = (2 * i64::from(PAR), 2 * i64::from(PAR + 1), i64::from(removals));
+        let price = |level: &Level| 2 * i64::from(level.price);
+        let product = |a: i64, b: i64| i128::from(a) * i128::from(b);
+        // The loss is `(times × scaled + over × fixed) / (over × par)`. At first every lay is at 1.01 and no back counts.
+        let all_lays = self.levels.iter().map(|level| level.lays.0).sum();
+        let (mut scaled, mut fixed) = (0, product(lowest - par + removals, all_lays));
         // By rising factor, both the lays above 1.01 and the backs that count grow from the highest price down.
-        let (mut lays, mut backs) = (self.levels.iter().rev().peekable(), self.levels.iter().rev().peekable());
-        let (mut lay_stakes, mut lay_value, mut back_stakes, mut back_value, mut back_fills) = (0, 0, 0, 0, 0);
-        let limit = lowest + removals;
-        let ends = self.levels.iter().rev().filter(|level| level.back_fills > 0 && price(level) >= limit);
-        let losses = ends.map(|level| (limit, price(level))).chain([(1, 1)]).map(|(times, over)| {
-            while let Some(level) = lays.next_if(|level| times * price(level) > lowest * over) {
-                lay_stakes += i128::from(level.lays.0);
-                lay_value += i128::from(level.lays.0) * price(level);
+        let (mut lays, mut backs) = (&self.levels[..], &self.levels[..]);
+        let (limit, mut greatest) = (lowest + removals, 0);
+        let mut ends = self.levels.iter().rev().filter(|level| level.back_fills > 0 && price(level) >= limit);
+        loop {
+            let end = ends.next();
+            let (times, over) = end.map_or((1, 1), |level| (limit, price(level)));
+            while let [lower @ .., level] = lays
+                && times * price(level) > lowest * over
+            {
+                scaled += product(level.lays.0, price(level));
+                fixed -= product(level.lays.0, lowest);
+                lays = lower;
             }
-            while let Some(level) = backs.next_if(|level| times * price(level) > limit * over) {
-                back_stakes += i128::from(level.backs.0);
-                back_value += i128::from(level.backs.0) * price(level);
-                back_fills += i128::from(level.back_fills);
+            while let [lower @ .., level] = backs
+                && times * price(level) > limit * over
+            {
+                scaled -= product(level.backs.0, price(level));
+                fixed += product(level.backs.0, par + removals) + product(level.back_fills.into(), par);
+                backs = lower;
             }
-            let paid = times * lay_value + over * (lowest * (all_lays - lay_stakes) - (par - removals) * all_lays);
-            let won = times * back_value - over * ((par + removals) * back_stakes + par * back_fills);
-            (paid - won).max(0).unsigned_abs().div_ceil((par * over).unsigned_abs())
-        });
-        losses.max().unwrap_or_default()
+            if let Ok(loss @ 1..) = u128::try_from(i128::from(times) * scaled + i128::from(over) * fixed) {
+                greatest = greatest.max(loss.div_ceil((par * over).unsigned_abs().into()));
+            }
+            if end.is_none() || greatest >= most {
+                return greatest.min(most);
+            }
+        }
     }
 }
 
@@ -150,7 +202,7 @@ impl Stakes {
 
     /// The position without any profit that a removal could take away.
     pub fn worst_case(&self, runner: u16, position: Position) -> Position {
-        let win = self.find(runner).map_or(Minor::ZERO, |at| -self.0[at].1.liability);
+        let win = self.find(runner).map_or(Minor::ZERO, |at| -self.0[at].1.liability());
         Position { win, lose: (position.lose - position.open_backs).min(Minor::ZERO), ..Position::default() }
     }
 
@@ -168,7 +220,7 @@ impl Stakes {
         });
         let levels = &mut self.0[at].1;
         change(levels);
-        levels.update_liability(removals);
+        (levels.removals, levels.liability) = (removals, Cached::default());
         if levels.levels.is_empty() && levels.unpriced == 0 {
             self.0.remove(at);
         }

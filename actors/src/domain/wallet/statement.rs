@@ -57,7 +57,7 @@ impl LineKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Line {
+pub struct Line {
     pub at: Stamp,
     pub kind: LineKind,
     pub amount: Minor,
@@ -97,12 +97,12 @@ impl<'de> Deserialize<'de> for Statement {
 
 /// A tree node: consecutive lines that were archived together.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sheet {
+pub struct Sheet<Lines = Vec<Line>> {
     /// The owner, so that the archive can be read without the cell's state.
     account: AccountId,
     /// Number of the first line.
     first: u64,
-    lines: Vec<Line>,
+    lines: Lines,
     /// The older and the newer subtree.
     below: Option<(Tree, Tree)>,
 }
@@ -133,17 +133,20 @@ impl Statement {
 
     /// Discards all but the newest `most` lines.
     pub(crate) fn keep_newest(&mut self, most: usize) {
-        let lines = Arc::make_mut(&mut self.lines);
-        while lines.count() > most {
-            lines.drop_front();
-        }
+        let excess = self.resident().saturating_sub(most);
+        Arc::make_mut(&mut self.lines).take_front(excess);
     }
 
     /// Archives the oldest `lines` lines as one sheet and updates `trees`, the account's roots, oldest first.
-    pub fn file(&mut self, account: AccountId, lines: usize, trees: &mut Vec<Tree>, put: impl FnOnce(&Sheet) -> Place) {
+    fn file(
+        &mut self,
+        account: AccountId,
+        lines: usize,
+        trees: &mut Vec<Tree>,
+        put: impl FnOnce(&Sheet<PackedList<Line>>) -> Place,
+    ) {
         let first = self.first();
-        let lines: Vec<Line> = self.lines.iter().take(lines).collect();
-        self.keep_newest(self.resident() - lines.len());
+        let lines = Arc::make_mut(&mut self.lines).take_front(lines);
         Tree::push(trees, first, |below| put(&Sheet { account, first, lines, below }));
     }
 

@@ -128,7 +128,7 @@ struct AskLeader<'a> {
 impl Operation for AskLeader<'_> {
     type Output = Vec<u8>;
 
-    async fn attempt(&self, leader: NodeId) -> Result<Vec<u8>, Failure> {
+    async fn attempt(&mut self, leader: NodeId) -> Result<Vec<u8>, Failure> {
         let Self { access, cell, deadline, .. } = *self;
         let router = &access.0.router;
         if leader == router.world.node {

@@ -157,7 +157,7 @@ struct AtLeader<'a> {
 impl Operation for AtLeader<'_> {
     type Output = Outcome;
 
-    async fn attempt(&self, leader: NodeId) -> Result<Outcome, Failure> {
+    async fn attempt(&mut self, leader: NodeId) -> Result<Outcome, Failure> {
         let Self { journals, cell, read, deadline } = *self;
         let router = &journals.router;
         if leader == router.world.node {

@@ -5,7 +5,7 @@
 //! of orders per delay, however fast the cell is.
 //!
 //! Load is shed at entry rather than halfway. An order whose delay is over queues for capacity, and so does the funding
-//! of an admitted order, for a limited time. If that fails, the [order task](super::order) retries for a while, because
+//! of an admitted order, for a limited time. If that fails, the order [retries](super::pass) for a while, because
 //! a client's retry would wait out the delay again.
 
 use std::{

@@ -1,8 +1,8 @@
 //! Passes a cell's decisions on funded orders to the market actors that wait for them.
 
 use super::{
-    in_flight::Decision,
     market::{MarketActor, MarketMessage, OrderDecision},
+    order::Decision,
     supervisor::ActorPool,
 };
 use crate::domain::{command::Effect, types::MarketId};

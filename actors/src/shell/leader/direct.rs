@@ -73,7 +73,7 @@ struct DirectCall<'a, R> {
 impl<R: Direct> Operation for DirectCall<'_, R> {
     type Output = R::Outcome;
 
-    async fn attempt(&self, leader: NodeId) -> Result<R::Outcome, Failure> {
+    async fn attempt(&mut self, leader: NodeId) -> Result<R::Outcome, Failure> {
         let router = &self.leaders.router;
         if leader == router.world.node {
             return serve(self.leaders, self.request).await;

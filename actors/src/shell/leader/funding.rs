@@ -1,14 +1,12 @@
 //! Funding: the market's leader asks the wallet's leader to send money and order together to the market's cell.
 
-use std::{pin::pin, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use stakehold_raft::{CellId, NodeId, machine::Stamp, seldom};
 use tokio::task::coop::unconstrained;
 
-use super::{
-    Leaders, funding_batch::FundingBatch, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_funding_of,
-};
+use super::{Leaders, MostlyOne, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_funding_of};
 use crate::{
     api::{ApiError, RequestId},
     domain::{
@@ -28,35 +26,19 @@ use crate::{
     },
 };
 
-/// The market's side. Succeeds once the wallet's cell has committed the funding.
-pub fn request<'a>(
-    leaders: &'a Leaders,
-    batch: Option<&'a FundingBatch>,
-    fund: &'a Fund,
+/// The market's side, for fundings of one call, which share an account and a deadline. Returns each order's index, and
+/// whether the wallet's cell has committed its funding.
+pub async fn request(
+    leaders: Arc<Leaders>,
+    open: MostlyOne<Fund>,
     request_id: u64,
-) -> impl Future<Output = Result<(), Failure>> {
-    let cell = leaders.router.wallet_cell(fund.instruction.account());
-    let funding = Funding { leaders, batch, cell, fund, request_id, in_doubt: false };
-    Span::start("funding", cell).scope(retry::at_leader(&leaders.router, cell, funding))
-}
-
-/// Makes one attempt at the fundings of one call, which share an account and a deadline. `funds` must not be empty.
-pub async fn attempt_all(
-    leaders: &Leaders,
-    leader: NodeId,
-    funds: Vec<Fund>,
-    request_id: u64,
-) -> Result<Vec<Result<(), Failure>>, Failure> {
-    let router = &leaders.router;
-    let (cell, good_until) = (router.wallet_cell(funds[0].instruction.account()), funds[0].admission.good_until);
-    if leader == router.world.node {
-        let deadline = good_until.saturating_add(VERDICT_GRACE_MS);
-        return router.with_deadline(deadline, pin!(serve_all(leaders, cell, &funds, request_id))).await;
-    }
-    match ask_peer(router, cell, leader, &PeerRequest::FundAll { cell, funds, request_id }, good_until).await? {
-        PeerResponse::Fundings(results) => Ok(results),
-        _ => Err(Failure::UNAVAILABLE),
-    }
+) -> MostlyOne<(u16, Result<(), Failure>)> {
+    let (cell, good_until) = (leaders.router.wallet_cell(open[0].instruction.account()), open[0].admission.good_until);
+    let results = MostlyOne::with_capacity(open.len());
+    let mut funding = Funding { leaders: &leaders, cell, open, results, good_until, request_id, in_doubt: false };
+    let result = retry::at_leader(&leaders.router, cell, &mut funding).await;
+    funding.results.extend(funding.open.iter().map(|fund| (fund.instruction.reference().1, result.clone())));
+    funding.results
 }
 
 async fn ask_peer(
@@ -118,32 +100,67 @@ fn log_commit(verdict: &Verdict, cell: CellId, fund: &Fund, request_id: u64) {
 
 struct Funding<'a> {
     leaders: &'a Leaders,
-    batch: Option<&'a FundingBatch>,
     cell: CellId,
-    fund: &'a Fund,
+    /// The fundings that need another attempt.
+    open: MostlyOne<Fund>,
+    results: MostlyOne<(u16, Result<(), Failure>)>,
+    good_until: Stamp,
     request_id: u64,
     /// An earlier attempt may have taken effect.
     in_doubt: bool,
 }
 
-impl Operation for Funding<'_> {
-    type Output = ();
-
-    async fn attempt(&self, leader: NodeId) -> Result<(), Failure> {
-        if let Some(batch) = self.batch {
-            return batch.attempt(leader, self.fund).await;
-        }
-        let Self { leaders, cell, fund, request_id, .. } = *self;
-        let (router, good_until) = (&leaders.router, fund.admission.good_until);
-        if leader == router.world.node {
+impl Funding<'_> {
+    async fn ask_for_one(&self, leader: NodeId, fund: &Fund) -> Result<(), Failure> {
+        let Self { leaders, cell, good_until, request_id, .. } = *self;
+        if leader == leaders.router.world.node {
             let deadline = good_until.saturating_add(VERDICT_GRACE_MS);
-            return router.with_deadline(deadline, pin!(serve(leaders, cell, fund, request_id))).await;
+            return leaders.router.with_deadline(deadline, pin!(serve(leaders, cell, fund, request_id))).await;
         }
         let request = PeerRequest::Fund { cell, fund: fund.clone(), request_id };
-        match ask_peer(router, cell, leader, &request, good_until).await? {
+        match ask_peer(&leaders.router, cell, leader, &request, good_until).await? {
             PeerResponse::Funding => Ok(()),
             _ => Err(Failure::UNAVAILABLE),
         }
+    }
+
+    async fn ask_for_all(&self, leader: NodeId) -> Result<Vec<Result<(), Failure>>, Failure> {
+        let Self { leaders, cell, ref open, good_until, request_id, .. } = *self;
+        if leader == leaders.router.world.node {
+            let deadline = good_until.saturating_add(VERDICT_GRACE_MS);
+            return leaders.router.with_deadline(deadline, pin!(serve_all(leaders, cell, open, request_id))).await;
+        }
+        let request = PeerRequest::FundAll { cell, funds: open.to_vec(), request_id };
+        match ask_peer(&leaders.router, cell, leader, &request, good_until).await? {
+            PeerResponse::Fundings(results) if results.len() == open.len() => Ok(results),
+            _ => Err(Failure::UNAVAILABLE),
+        }
+    }
+}
+
+impl Operation for &mut Funding<'_> {
+    type Output = ();
+
+    async fn attempt(&mut self, leader: NodeId) -> Result<(), Failure> {
+        if let [fund] = &self.open[..] {
+            return self.ask_for_one(leader, fund).await;
+        }
+        // Boxed: this branch would enlarge the future of every single bet.
+        let results = Box::pin(self.ask_for_all(leader)).await?;
+        let mut again = None;
+        for (fund, result) in std::mem::take(&mut self.open).into_iter().zip(results) {
+            match result {
+                Err(failure @ (Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable | ApiError::Unknown))) => {
+                    again = again.filter(|first| *first == Failure::UNKNOWN).or(Some(failure));
+                    self.open.push(fund);
+                }
+                result => {
+                    let result = result.map_err(|failure| failure.or_unknown_if(self.in_doubt));
+                    self.results.push((fund.instruction.reference().1, result));
+                }
+            }
+        }
+        again.map_or(Ok(()), Err)
     }
 
     fn on_failure(&mut self, failure: Failure, _: &mut RetryBudget<'_>) -> Result<Duration, Failure> {
@@ -158,7 +175,7 @@ impl Operation for Funding<'_> {
     }
 
     fn before_retry(&mut self, budget: &mut RetryBudget<'_>) -> Result<(), Failure> {
-        if self.leaders.router.now_ms() >= self.fund.admission.good_until {
+        if self.leaders.router.now_ms() >= self.good_until {
             return Err(Failure::UNAVAILABLE.or_unknown_if(self.in_doubt));
         }
         if !self.in_doubt && budget.is_exhausted() {

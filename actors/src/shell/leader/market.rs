@@ -1,26 +1,26 @@
 //! The market actor. It accepts a market's orders and commands in arrival order, and owns them until they are
-//! answered: the orders in flight, the retries that joined them, and the [tasks](super::order) with their bet delays.
+//! answered: the [calls in flight](super::in_flight), the retries that joined them, and their bet delays.
 
 use std::{
     sync::Arc,
-    task::{Context, Poll, ready},
+    task::{Context, Poll},
 };
 
-use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
-use tokio::sync::oneshot;
+use futures::StreamExt;
+use stakehold_raft::{machine::Stamp, taken_in};
+use tokio::{sync::oneshot, time::Instant};
 
 use super::{
     Leaders, MostlyOne,
     actor::Entity,
-    admission::Permit,
+    alarms::Alarms,
     command::CommandMessage,
-    funding_batch::FundingBatch,
-    in_flight::{Decision, InFlightOrder, InFlightOrders, OrderResult, OrderVerdict},
-    order::{CallContext, OrderTask},
+    in_flight::InFlightCalls,
+    order::{Decision, Order, OrderResult},
+    order_call::{CallId, OrderCall, Terms},
     orphans::Orphans,
-    pacing::Turn,
+    pass::{Pass, Waits},
     reply::Reply,
-    sequencer::BatchSequencer,
 };
 use crate::{
     api::WhichOrder,
@@ -28,40 +28,43 @@ use crate::{
         base::Needed,
         command::Command,
         ordering::instruction::{Instruction, OrderKey},
-        types::Refusal,
+        types::{Refusal, content::ANY_CONTENT},
     },
-    shell::{failure::Failure, replica::CellReplica},
+    shell::{replica::CellReplica, trace::Span},
 };
 
 pub struct MarketActor {
     replica: Arc<CellReplica>,
     orphans: Arc<Orphans>,
-    in_flight: InFlightOrders,
-    /// Polled in the order in which they were added or woken.
-    tasks: FuturesUnordered<Task>,
+    /// Held only while there are calls, because it owns this actor.
+    leaders: Option<Arc<Leaders>>,
+    calls: InFlightCalls,
+    /// The calls that a message has changed since the last poll.
+    changed: Vec<CallId>,
+    alarms: Alarms<CallId>,
+    waits: Waits,
 }
-
-/// An order's task yields itself and its result; other tasks yield nothing.
-type Task = BoxFuture<'static, Option<(Box<OrderTask>, OrderResult)>>;
 
 pub enum MarketMessage {
     /// The orders of one call, or a new price for one order.
-    Orders { leaders: Arc<Leaders>, context: CallContext, orders: MostlyOne<AdmittedOrder> },
+    Orders { leaders: Arc<Leaders>, context: CallContext, orders: Vec<Order>, reply: Reply<MostlyOne<OrderResult>> },
     /// The commands of one call. They wait for neither a bet delay nor money.
     Commands(MostlyOne<CommandMessage>),
     /// The cell has applied these funded orders.
     Decisions(MostlyOne<OrderDecision>),
     /// Decisions may be missed, because the node was deposed or skipped entries.
     DecisionsInterrupted,
-    /// Asks for [`InFlightOrders::longest_delay_ms`].
+    /// Asks for [`InFlightCalls::longest_delay_ms`].
     LongestDelay { first: OrderKey, reply: oneshot::Sender<u64> },
 }
 
-pub struct AdmittedOrder {
-    pub instruction: Instruction,
-    pub permit: Permit,
-    pub turn: Option<Box<Turn>>,
-    pub reply: Reply<OrderVerdict>,
+/// What the orders inherit from their call.
+pub struct CallContext {
+    pub request_id: u64,
+    /// For a retry, the time of the gateway's first attempt, which another leader may have accepted.
+    pub first_sent: Option<Stamp>,
+    pub good_until: Stamp,
+    pub(in crate::shell) span: Span,
 }
 
 pub struct OrderDecision {
@@ -77,110 +80,100 @@ impl Entity for MarketActor {
 
     fn handle(&mut self, message: MarketMessage) {
         match message {
-            MarketMessage::Orders { leaders, context, orders } => self.accept_orders(&leaders, context, orders),
+            MarketMessage::Orders { leaders, context, orders, reply } => self.accept(leaders, &context, orders, reply),
             MarketMessage::Commands(commands) => commands.into_iter().for_each(|command| self.propose(command)),
             MarketMessage::Decisions(decisions) => {
                 for OrderDecision { key, content, decision } in decisions {
-                    self.in_flight.decide(&key, content, decision);
+                    if let Some(call) = self.calls.owner_mut(&key) {
+                        call.orders[usize::from(key.index)].hear(content, Some(decision));
+                        call.mark(&mut self.changed);
+                    }
                 }
             }
-            MarketMessage::DecisionsInterrupted => self.in_flight.interrupt_waiters(),
+            MarketMessage::DecisionsInterrupted => {
+                for call in self.calls.iter_mut() {
+                    call.orders.iter_mut().for_each(|order| order.hear(ANY_CONTENT, None));
+                    call.mark(&mut self.changed);
+                }
+            }
             MarketMessage::LongestDelay { first, reply } => {
-                let _ = reply.send(self.in_flight.longest_delay_ms(first));
+                let _ = reply.send(self.calls.longest_delay_ms(&first));
             }
         }
     }
 
+    /// Collects all news first, so that each call takes one pass and sends its fundings together. Calls that have waited
+    /// go before a new one.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while let Some(finished) = ready!(self.tasks.poll_next_unpin(cx)) {
-            if let Some((task, result)) = finished {
-                self.complete(task, &result);
+        let mut ready = Vec::new();
+        loop {
+            while let Poll::Ready(Some(ended)) = self.waits.poll_next_unpin(cx) {
+                if let Some((id, event)) = ended
+                    && let Some(call) = self.calls.get_mut(&id)
+                {
+                    call.resume(event);
+                    call.mark(&mut ready);
+                }
             }
+            while let Some(id) = self.alarms.poll_due(cx) {
+                if let Some(call) = self.calls.get_mut(&id) {
+                    call.alarm = None;
+                    call.mark(&mut ready);
+                }
+            }
+            if ready.is_empty() && self.changed.is_empty() {
+                return if self.calls.is_empty() && self.waits.is_empty() { Poll::Ready(()) } else { Poll::Pending };
+            }
+            let (now, mut changed) = (Instant::now(), std::mem::take(&mut self.changed));
+            ready.drain(..).chain(changed.drain(..)).for_each(|id| self.advance(&id, now));
+            self.changed = changed;
         }
-        if self.in_flight.is_empty() { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
 impl MarketActor {
     pub fn new(replica: Arc<CellReplica>, orphans: Arc<Orphans>) -> Self {
-        Self { replica, orphans, in_flight: InFlightOrders::default(), tasks: FuturesUnordered::new() }
+        let (leaders, calls, changed, alarms, waits) = Default::default();
+        Self { replica, orphans, leaders, calls, changed, alarms, waits }
     }
 
-    fn accept_orders(&mut self, leaders: &Arc<Leaders>, context: CallContext, orders: MostlyOne<AdmittedOrder>) {
+    fn accept(
+        &mut self,
+        leaders: Arc<Leaders>,
+        context: &CallContext,
+        mut orders: Vec<Order>,
+        reply: Reply<MostlyOne<OrderResult>>,
+    ) {
         if !self.replica.group.leadership().leading {
-            // Deposed while the message was in the mailbox. The dropped replies send the caller to the new leader.
+            // Deposed while the message was in the mailbox. The dropped reply sends the caller to the new leader.
             return;
         }
-        if orders.first().is_some_and(|first| self.reuses_reference(&first.instruction)) {
-            for order in orders {
-                let _ = order.reply.accept().send(Ok(Err(Refusal::ReferenceReused)));
-            }
-            return;
-        }
-        let (fundings, sender) =
-            self.funds_together(&orders).then(|| FundingBatch::new(leaders.clone(), context.request_id)).unzip();
-        let sequencers = BatchSequencer::chain(orders.len());
-        for (AdmittedOrder { instruction, permit, turn, reply }, sequencer) in orders.into_iter().zip(sequencers) {
-            let mut task = Box::new(OrderTask::new(
-                leaders.clone(),
-                self.replica.clone(),
-                context.clone(),
-                instruction,
-                sequencer,
-                permit,
-                fundings.clone(),
-            ));
-            if self.in_flight.register(&task.order, reply.accept()) {
-                self.tasks.push(Box::pin(async move {
-                    if let Some(turn) = &turn {
-                        turn.begin().await;
-                    }
-                    let result = task.run().await;
-                    if let Some(turn) = turn {
-                        turn.end(&result);
-                    }
-                    Some((task, result))
-                }));
-            }
-        }
-        if let Some(sender) = sender {
-            self.tasks.push(Box::pin(context.span.scope(sender).map(|()| None)));
-        }
-    }
-
-    /// After a bet delay, orders retry rejected fundings. They stay in sequence only if each rejection is reported at
-    /// once, whereas a combined response waits for the commit of the other fundings.
-    fn funds_together(&self, orders: &[AdmittedOrder]) -> bool {
-        orders.len() > 1 && self.replica.bet_delay_ms(orders[0].instruction.market()) == 0
+        let Some(first) = orders.first().map(|order| &order.instruction).filter(|first| !self.reuses_reference(first))
+        else {
+            return drop(reply.accept().send(Ok(orders.iter().map(|_| Ok(Err(Refusal::ReferenceReused))).collect())));
+        };
+        taken_in!(context.request_id);
+        let terms = self.replica.read(|cell| Terms::new(cell, context, first));
+        orders.iter_mut().for_each(|order| order.span = context.span.child("order", self.replica.id));
+        self.calls.insert(terms, orders, reply.accept()).mark(&mut self.changed);
+        self.leaders = Some(leaders);
     }
 
     /// Whether another call has the reference of these replacements. They are then refused together, because those
     /// beyond the other call's length would find their keys free.
     fn reuses_reference(&self, first: &Instruction) -> bool {
         matches!(first, Instruction::ReplaceAt(_))
-            && (self.in_flight.first_of_call(&first.key()).is_some_and(|other| other != first)
+            && (self.calls.instruction(&first.key()).is_some_and(|other| other != first)
                 || self.replica.read(|cell| cell.needed(first)) == Needed::Verdict(Err(Refusal::ReferenceReused)))
     }
 
-    fn abandon(&self, first: &OrderKey, order: &InFlightOrder) {
-        for index in (first.index..=u16::MAX).take(order.instruction.order_count()) {
-            self.orphans.abandon(OrderKey { index, ..first.clone() }, order.good_until);
-        }
-    }
-
-    fn complete(&mut self, task: Box<OrderTask>, result: &OrderResult) {
-        if *result == Err(Failure::UNKNOWN) {
-            self.abandon(&task.key, &task.order);
-        }
-        self.in_flight.complete(&task.key, result);
-        // Dropping the task releases its permit and unblocks its successor, which must not overtake earlier orders.
-        if !task.sequencer.is_next() {
-            self.tasks.push(Box::pin(async move {
-                task.sequencer.until_ordered().await;
-                drop(task);
-                None
-            }));
-        }
+    fn advance(&mut self, id: &CallId, now: Instant) {
+        let Self { replica, orphans, leaders: Some(leaders), calls, alarms, waits, .. } = self else { return };
+        calls.advance(id, |call: &mut OrderCall| {
+            let due = Pass::run(call, leaders, replica, orphans, waits, now);
+            alarms.set(id, &mut call.alarm, due);
+        });
+        self.leaders.take_if(|_| self.calls.is_empty());
     }
 
     fn propose(&mut self, CommandMessage { mut command, permit, reply }: CommandMessage) {
@@ -189,14 +182,12 @@ impl MarketActor {
             &mut command
         {
             let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: *index };
-            let in_batch = self
-                .in_flight
-                .first_of_call(&key)
-                .is_some_and(|first| (1..first.order_count()).contains(&key.index.into()));
-            *in_funding = in_batch || self.in_flight.contains(&key) || self.orphans.may_arrive(&key);
+            let first = self.calls.instruction(&OrderKey { index: 0, ..key.clone() });
+            let in_batch = first.is_some_and(|first| (1..first.order_count()).contains(&key.index.into()));
+            *in_funding = in_batch || self.calls.contains(&key) || self.orphans.may_arrive(&key);
         }
         let replica = self.replica.clone();
-        self.tasks.push(Box::pin(async move {
+        self.waits.push(Box::pin(async move {
             let verdict = replica.propose(command).await;
             let _ = reply.send(verdict);
             drop(permit);
@@ -208,8 +199,10 @@ impl MarketActor {
 impl Drop for MarketActor {
     /// After a panic, fundings may still bring the orders to the market. Their dropped replies answer `Unknown`.
     fn drop(&mut self) {
-        for (key, order) in self.in_flight.iter() {
-            self.abandon(key, order);
+        for call in self.calls.iter_mut() {
+            for order in call.orders.iter().filter(|order| order.is_in_flight()) {
+                self.orphans.abandon(&order.instruction, call.terms.admission.good_until);
+            }
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Executes writes on the cells that this node leads.
 //!
 //! [`requests`] turns a call into commands or orders. They pass [`admission`] control and [`pacing`], and go to a [`market`] or
-//! [`wallet`] actor of the cell's [`CellLeader`]. Each order runs as an [`order`] task, which gets its money through
-//! [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
+//! [`wallet`] actor of the cell's [`CellLeader`]. An [`order`] is a plain state in its [`order_call`]. A [`pass`] moves it
+//! on, and gets its money through [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
 //! [`direct`] carries the node's own requests, for [`logins`] and [`admin`]. [`background`] paces long jobs.
 //!
 //! ractor's mailboxes are unbounded, so a caller takes a permit before it sends a message.
@@ -10,6 +10,7 @@
 mod actor;
 mod admin;
 mod admission;
+mod alarms;
 mod arrival;
 pub mod background;
 mod backlog;
@@ -22,21 +23,21 @@ mod decisions;
 pub mod direct;
 mod formats;
 pub mod funding;
-mod funding_batch;
 mod in_flight;
 pub mod instructions;
 mod logins;
 pub mod maintenance;
 mod market;
 mod order;
+mod order_call;
 mod orphans;
 mod pacing;
+mod pass;
 mod payments;
 mod rejected_fundings;
 mod reply;
 pub mod requests;
 mod resting;
-mod sequencer;
 mod sportsbook;
 mod staff_payouts;
 mod supervisor;

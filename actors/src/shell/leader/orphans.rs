@@ -12,7 +12,11 @@ use stakehold_raft::{host::Leadership, machine::Stamp};
 
 use super::lock;
 use crate::{
-    domain::{market::Market, ordering::instruction::OrderKey, types::MarketId},
+    domain::{
+        market::Market,
+        ordering::instruction::{Instruction, OrderKey},
+        types::MarketId,
+    },
     shell::{replica::CellReplica, router::call::BET_DELAY_MAX_MS},
 };
 
@@ -50,9 +54,13 @@ impl Orphans {
         is_abandoned || self.may_have_inherited_orders(order.market)
     }
 
-    pub fn abandon(&self, order: OrderKey, good_until: Stamp) {
+    pub fn abandon(&self, instruction: &Instruction, good_until: Stamp) {
         let left_ms = good_until.saturating_add(VERDICT_GRACE_MS).saturating_sub(self.replica.clock.now_ms());
-        lock(&self.abandoned).insert(order, self.replica.monotonic_ms().saturating_add(left_ms));
+        let first = instruction.key();
+        for index in (first.index..=u16::MAX).take(instruction.order_count()) {
+            let order = OrderKey { index, ..first.clone() };
+            lock(&self.abandoned).insert(order, self.replica.monotonic_ms().saturating_add(left_ms));
+        }
     }
 
     pub fn expire(&self) {

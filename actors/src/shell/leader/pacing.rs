@@ -9,7 +9,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use super::{MostlyOne, in_flight::OrderResult};
+use super::{MostlyOne, order::OrderResult};
 use crate::{
     api::ApiError,
     domain::{

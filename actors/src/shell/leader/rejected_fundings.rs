@@ -1,4 +1,4 @@
-//! The wallet's side of [keeping a batch in order](super::sequencer). A batch's fundings are pipelined, so when one is
+//! The wallet's side of [keeping a batch in order](super::order::Progress). A batch's fundings are pipelined, so when one is
 //! rejected for lack of capacity, those behind it must be rejected too, or they would overtake it.
 
 use std::collections::BTreeMap;

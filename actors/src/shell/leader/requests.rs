@@ -10,11 +10,9 @@ use super::{
     backlog::BacklogPermit,
     cancel,
     cell::CellLeader,
-    creation, formats,
-    in_flight::OrderVerdict,
-    instructions,
-    market::{AdmittedOrder, MarketMessage},
-    order::CallContext,
+    creation, formats, instructions,
+    market::{CallContext, MarketMessage},
+    order::{Order, OrderResult},
     payments, reply, sportsbook, verdicts,
 };
 use crate::{
@@ -33,7 +31,7 @@ use crate::{
 /// A market has no id until it is created, so creations and events go through the actor with this key.
 const NEW_MARKET: MarketId = MarketId(0);
 
-type Replies = MostlyOne<reply::Receiver<OrderVerdict>>;
+type Results = reply::Receiver<MostlyOne<OrderResult>>;
 
 pub async fn serve(
     leaders: &Arc<Leaders>,
@@ -48,11 +46,10 @@ pub async fn serve(
         Request::Place { market, ref reference, .. }
         | Request::PlaceWith { market, ref reference, .. }
         | Request::ReplaceAll { market, ref reference, .. } => {
-            let (replies, _backlog) = submit(leaders, leader, market, call, context)?;
-            let mut results = Vec::with_capacity(replies.len());
-            for (reply, index) in replies.into_iter().zip(0..) {
-                results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
-            }
+            let (reply, _backlog) = submit(leaders, leader, market, call, context)?;
+            let report = |(result, index): (OrderResult, u16)| result.map(|outcome| PlaceReport { index, outcome });
+            let results: Vec<_> = reply.await?.into_iter().zip(0..).map(report).collect();
+
             if matches!(call.request, Request::ReplaceAll { .. })
                 && let Some(Ok(PlaceReport { outcome: Err(Refusal::ReferenceReused), .. })) = results.first()
             {
@@ -61,17 +58,17 @@ pub async fn serve(
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
         Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => {
-            let (mut replies, _backlog) = submit(leaders, leader, market, call, context)?;
-            Ok(Response::Order(replies.remove(0).await??))
+            let (reply, _backlog) = submit(leaders, leader, market, call, context)?;
+            Ok(Response::Order(reply.await?.remove(0)??))
         }
         Request::PlaceBatch(ref batch) => {
             let _permits = admit_later_orders(leader, batch)?;
-            let (mut replies, _backlog) = submit(leaders, leader, batch.market, call, context)?;
-            verdicts::of_batch(replies.remove(0).await?, &leader.replica, batch)
+            let (reply, _backlog) = submit(leaders, leader, batch.market, call, context)?;
+            verdicts::of_batch(reply.await?.remove(0)?, &leader.replica, batch)
         }
         Request::CashOut(ref cash_out) => {
-            let (mut replies, _backlog) = submit(leaders, leader, cash_out.market, call, context)?;
-            replies.remove(0).await??;
+            let (reply, _backlog) = submit(leaders, leader, cash_out.market, call, context)?;
+            reply.await?.remove(0)??;
             verdicts::of_cash_out(&leader.replica, cash_out)
         }
         // Boxed: this rare branch would enlarge the future of every order.
@@ -86,7 +83,7 @@ fn submit<'a>(
     market: MarketId,
     call: &Call,
     context: CallContext,
-) -> Result<(Replies, Option<BacklogPermit<'a>>), Failure> {
+) -> Result<(Results, Option<BacklogPermit<'a>>), Failure> {
     let instructions = instructions::of(&call.request);
     // An order's first commit may be in the wallet's cell. Without a quorum here, each attempt would strand that money
     // until the quorum returns. A deposed leader would also stamp the order with stale epochs and a stale bet delay.
@@ -121,13 +118,10 @@ fn submit<'a>(
         _ => MostlyOne::new(),
     };
     let mut turns = turns.into_iter();
-    let admitted = instructions.into_iter().zip(permits).map(|(instruction, permit)| {
-        let (reply, verdict) = reply::channel();
-        (AdmittedOrder { instruction, permit, turn: turns.next().flatten(), reply }, verdict)
-    });
-    let (orders, verdicts) = admitted.unzip();
-    leader.markets.send(market, MarketMessage::Orders { leaders: leaders.clone(), context, orders });
-    Ok((verdicts, backlog))
+    let order = |(instruction, permit)| Order::new(instruction, Some(permit), turns.next().flatten());
+    let (orders, (reply, results)) = (instructions.into_iter().zip(permits).map(order).collect(), reply::channel());
+    leader.markets.send(market, MarketMessage::Orders { leaders: leaders.clone(), context, orders, reply });
+    Ok((results, backlog))
 }
 
 /// A batch is one instruction, but takes the capacity of all its orders.

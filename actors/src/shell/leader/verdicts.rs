@@ -1,6 +1,6 @@
 //! Turns the cell's verdicts into responses.
 
-use super::in_flight::OrderVerdict;
+use super::order::OrderVerdict;
 use crate::{
     api::{ApiError, Response},
     domain::{

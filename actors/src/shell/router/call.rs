@@ -102,7 +102,7 @@ impl<H> RoutedCall<'_, H> {
 impl<H: LocalHandler> Operation for RoutedCall<'_, H> {
     type Output = (Response, Details);
 
-    async fn attempt(&self, leader: NodeId) -> Result<Self::Output, Failure> {
+    async fn attempt(&mut self, leader: NodeId) -> Result<Self::Output, Failure> {
         let first_sent = self.first_sent.filter(|_| self.is_retry);
         if leader == self.router.world.node {
             return self.local.serve(self.cell, self.call, first_sent, self.reason).await;

@@ -12,7 +12,7 @@ pub trait Operation {
     type Output;
 
     /// Makes one attempt. `leader` may be this node.
-    fn attempt(&self, leader: NodeId) -> impl Future<Output = Result<Self::Output, Failure>> + Send;
+    fn attempt(&mut self, leader: NodeId) -> impl Future<Output = Result<Self::Output, Failure>> + Send;
 
     /// Handles a failure other than a missing leader. Returns the pause before a retry, or the final failure.
     fn on_failure(&mut self, failure: Failure, budget: &mut RetryBudget<'_>) -> Result<Duration, Failure>;

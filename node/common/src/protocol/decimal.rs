@@ -87,10 +87,10 @@ impl Micros {
 
 /// The value of a JSON number, or of the same in quotes, if it is exactly an integer.
 pub fn whole(text: &str) -> Option<i128> {
-    let bare = text.trim_matches('"').trim();
-    if let Ok(number) = bare.parse() {
-        return Some(number);
+    if let Ok(number) = text.parse::<i64>() {
+        return Some(number.into());
     }
+    let bare = text.trim_matches('"').trim();
     let (mantissa, exponent) = bare.split_once(['e', 'E']).unwrap_or((bare, "0"));
     let (integer, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let fraction = fraction.trim_end_matches('0');

@@ -33,7 +33,7 @@ fn end_period() {
     black_box(false);
 }
 
-/// Makes a system call for each allocation. The cluster makes no others, and Callgrind counts them for every function.
+/// Makes a system call for each allocation. The tasks make no others, and Callgrind counts them for every function.
 struct Reporting;
 
 #[global_allocator]

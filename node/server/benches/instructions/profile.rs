@@ -18,15 +18,17 @@ const COMPONENTS: &[(&str, &[&str])] = &[
     ("HTTP and gateway", &["frontend::"]),
     ("market actors", &["MarketActor"]),
     ("wallet actors", &["WalletActor"]),
-    ("calls from peers", &["stakehold_actors::"]),
+    ("calls from peers", &["Exchange>::start::"]),
+    ("effects and feeds", &["::publish_effects::", "shell::feed::"]),
     ("apply", &["openraft::core::sm::"]),
     ("openraft's core", &["openraft::core::raft_core::"]),
-    ("openraft's other tasks", &["openraft::"]),
+    ("openraft's other tasks", &["openraft::", "host::poll_answers::", "host::lead::"]),
     ("write-ahead log", &["stakehold_raft::wal::"]),
-    ("rounds and answers", &["stakehold_raft::"]),
+    ("rounds", &["host::rounds::"]),
     ("mesh", &["server::mesh::"]),
     ("QUIC", &["dyn core::future::future::Future"]),
 ];
+
 const OTHER_TASKS: &str = "other tasks";
 const SCHEDULER: &str = "scheduler and timers";
 /// The clients, and the network's deliveries.
@@ -95,6 +97,8 @@ impl Profile {
             }
         }
         profile.0.remove(LEFT_OUT);
+        // Its system calls read the clock, for tokio's metrics.
+        profile.0.entry(SCHEDULER).or_default().allocations = 0.0;
         Ok(profile)
     }
 

@@ -1,7 +1,9 @@
 //! Parses a request's path parameters and body. Each error is one sentence that names the field.
 
-use serde::{Deserialize as _, de::DeserializeOwned};
-use serde_json::value::RawValue;
+use serde::{
+    Deserialize as _,
+    de::{DeserializeOwned, IgnoredAny},
+};
 use stakehold_actors::{
     api::Principal,
     domain::{
@@ -13,7 +15,7 @@ use stakehold_actors::{
 use super::Query;
 use crate::{
     protocol::{
-        json::lenient::{Dialect, Lenient},
+        json::lenient::{self, Dialect},
         problem::Problem,
     },
     sys::text,
@@ -115,11 +117,12 @@ impl Input<'_> {
 
 fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
     let body = str::from_utf8(body).map_err(|_| "The body is not valid JSON: encode it as UTF-8.")?;
-    let mut reader = serde_json::Deserializer::from_str(text::trim(body));
-    let value =
-        <&RawValue>::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
+    let body = text::trim(body);
+    let mut reader = serde_json::Deserializer::from_str(body);
+    IgnoredAny::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
+
     reader.end().map_err(|_| "The body has something after its JSON object; send one object.")?;
-    serde_path_to_error::deserialize(Lenient(value, Dialect::Native)).map_err(|error| {
+    lenient::read(body, Dialect::Native).map_err(|error| {
         let (path, inner) = (error.path().to_string(), error.into_inner());
         let (text, position) = (inner.to_string(), format!(" at line {} column {}", inner.line(), inner.column()));
         let what = text.strip_suffix(&position).unwrap_or(&text);

@@ -6,16 +6,16 @@
 //!
 //! Each level is parsed when the target type asks for it, so the type bounds the recursion.
 
-use std::{borrow::Cow, collections::BTreeMap, fmt};
+use std::{borrow::Cow, collections::BTreeMap};
 
 use serde::{
     Deserialize, Deserializer,
     de::{
-        Error as _, IntoDeserializer, MapAccess, Visitor,
+        Error as _, IgnoredAny, IntoDeserializer, Visitor,
         value::{MapDeserializer, SeqDeserializer},
     },
 };
-use serde_json::{Error, value::RawValue};
+use serde_json::{Error, de::StrRead, value::RawValue};
 
 use self::Dialect::{Betfair, Native};
 use crate::protocol::decimal;
@@ -41,21 +41,27 @@ pub enum Dialect {
 
 /// A deserializer over one syntactically valid JSON value.
 #[derive(Clone, Copy, Debug)]
-pub struct Lenient<'a>(pub &'a RawValue, pub Dialect);
+struct Lenient<'a>(&'a str, Dialect);
+
+/// Reads one syntactically valid JSON value without surrounding spaces. An error comes with its path.
+pub fn read<'a, T: Deserialize<'a>>(json: &'a str, dialect: Dialect) -> Result<T, serde_path_to_error::Error<Error>> {
+    // Tracking the path costs an allocation for each field, so only a failure pays for it.
+    T::deserialize(Lenient(json, dialect)).or_else(|_| serde_path_to_error::deserialize(Lenient(json, dialect)))
+}
 
 /// Reads a word of an enumeration from a query or a command line.
 pub fn word<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, Error> {
-    T::deserialize(Lenient(&serde_json::value::to_raw_value(text.trim())?, Native))
+    T::deserialize(Lenient(&serde_json::to_string(text.trim())?, Native))
 }
 
 /// A scalar's text without quotes and surrounding spaces.
 pub fn bare(raw: &RawValue) -> &str {
-    raw.get().trim_matches('"').trim()
+    Lenient(raw.get(), Betfair).bare()
 }
 
 /// The message of the Betfair dialect.
 pub fn mismatch(expected: &str, raw: &RawValue) -> String {
-    format!("expected {expected}, not {:.SHOWN_CHARS_MAX$}", raw.get())
+    Lenient(raw.get(), Betfair).expected(expected).to_string()
 }
 
 /// The one of `names` that `given` spells, without case and underscores.
@@ -67,18 +73,79 @@ fn spelt(names: &[&'static str], given: &str) -> Option<&'static str> {
 }
 
 impl<'a> Lenient<'a> {
+    fn bare(self) -> &'a str {
+        self.0.trim_matches('"').trim()
+    }
+
+    fn strict(self) -> serde_json::Deserializer<StrRead<'a>> {
+        serde_json::Deserializer::from_str(self.0)
+    }
+
+    /// A string's text, which is copied only if it has escapes.
+    fn text(self) -> Result<Cow<'a, str>, Error> {
+        match self.0.strip_circumfix('"', '"') {
+            Some(text) if !text.bytes().any(|byte| byte == b'\\') => Ok(text.into()),
+            _ => serde_json::from_str(self.0).map(Cow::Owned),
+        }
+    }
+
+    /// The items of an array, or the keys and values of an object in turn. `RawValue` would scan each of them twice.
+    fn parts(self) -> impl Iterator<Item = Self> {
+        let mut rest = &self.0[1..self.0.len() - 1];
+        std::iter::from_fn(move || {
+            rest = &rest[rest.bytes().position(|byte| !matches!(byte, b',' | b':' | ..=b' '))?..];
+            let mut values = serde_json::Deserializer::from_str(rest).into_iter::<IgnoredAny>();
+            values.next()?.expect("the text is valid");
+            let part;
+            (part, rest) = rest.split_at(values.byte_offset());
+            Some(Self(part, self.1))
+        })
+    }
+
+    /// The members of an object, for the struct of this name.
+    fn members(self, name: &str, fields: &'static [&'static str]) -> Result<Vec<(Cow<'a, str>, Self)>, Error> {
+        let (mut parts, mut members, mut count) = (self.parts(), Vec::<(Cow<'a, str>, Self)>::with_capacity(8), 0);
+        while let Some((key, value)) = parts.next().zip(parts.next()) {
+            let key = key.text()?;
+            if self.1 == Native {
+                let field =
+                    fields.iter().find(|field| **field == key).ok_or_else(|| Error::unknown_field(&key, fields))?;
+                if members.iter().any(|(seen, _)| seen == field) {
+                    return Err(Error::duplicate_field(field));
+                }
+                members.push((key, value));
+            } else if !value.is_null() {
+                count += 1;
+                if count > MEMBERS_MAX {
+                    return Err(Error::custom(format_args!("an object may have at most {MEMBERS_MAX} members")));
+                }
+                let key = &key[..key.floor_char_boundary(SHOWN_CHARS_MAX)];
+                let is_misspelt = || fields.iter().any(|field| strsim::jaro_winkler(field, key) >= MISSPELT);
+                // The target type rejects the unknown and repeated ones that are kept.
+                match spelt(fields, key) {
+                    Some(field) => members.push((field.into(), value)),
+                    None if name == "Closed" || is_misspelt() => members.push((key.to_owned().into(), value)),
+                    None => {}
+                }
+            }
+        }
+        Ok(members)
+    }
+
     fn is_null(self) -> bool {
-        self.0.get() == "null"
+        self.0 == "null"
     }
 
     fn parse<T: Deserialize<'a>>(self, expected: &str) -> Result<T, Error> {
-        T::deserialize(self.0).map_err(|_| self.expected(expected))
+        serde_json::from_str(self.0).map_err(|_| self.expected(expected))
     }
 
     fn expected(self, what: &str) -> Error {
-        let text = self.0.get();
+        let text = self.0;
         let (kind, shown) = match text.bytes().next() {
-            _ if self.1 == Betfair => return Error::custom(mismatch(what, self.0)),
+            _ if self.1 == Betfair => {
+                return Error::custom(format_args!("expected {what}, not {text:.SHOWN_CHARS_MAX$}"));
+            }
             Some(b'{') => ("an object", ""),
             Some(b'[') => ("an array", ""),
             Some(b'"') => ("the string ", text),
@@ -88,7 +155,7 @@ impl<'a> Lenient<'a> {
     }
 
     fn integer<T: TryFrom<i128>>(self) -> Result<T, Error> {
-        let text = self.0.get();
+        let text = self.0;
         // Serialisers write `25.0`. A person who writes `25.00` probably means 2500 minor units.
         if self.1 == Native && text.ends_with(".00") {
             return Err(self.expected("a whole number without decimal places"));
@@ -121,14 +188,14 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
 
     /// In native requests, a number that may also be something else is a time.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        match (self.1, self.0.get().as_bytes()) {
+        match (self.1, self.0.as_bytes()) {
             (Native, [b'-' | b'0'..=b'9', ..]) => self.deserialize_u64(visitor),
-            _ => self.0.deserialize_any(visitor),
+            _ => self.strict().deserialize_any(visitor),
         }
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        match spelt(&["true", "1", "false", "0"], bare(self.0)).filter(|_| self.1 == Betfair) {
+        match spelt(&["true", "1", "false", "0"], self.bare()).filter(|_| self.1 == Betfair) {
             Some(word) => visitor.visit_bool(matches!(word, "true" | "1")),
             None => visitor.visit_bool(self.parse("true or false")?),
         }
@@ -139,10 +206,10 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        match (self.1, self.0.get().bytes().next()) {
-            (Native, _) => visitor.visit_string(self.parse("a Unicode string")?),
-            (Betfair, Some(b'"')) => self.0.deserialize_str(visitor),
-            (Betfair, Some(b'-' | b'0'..=b'9')) => visitor.visit_borrowed_str(self.0.get()),
+        match (self.1, self.0.bytes().next()) {
+            (Native, _) => visitor.visit_str(&self.text().map_err(|_| self.expected("a Unicode string"))?),
+            (Betfair, Some(b'"')) => self.strict().deserialize_str(visitor),
+            (Betfair, Some(b'-' | b'0'..=b'9')) => visitor.visit_borrowed_str(self.0),
             (Betfair, _) => Err(self.expected("a string")),
         }
     }
@@ -159,19 +226,21 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, Error> {
         match self.1 {
             Native => visitor.visit_newtype_struct(self),
-            Betfair => self.0.deserialize_newtype_struct(name, visitor),
+            Betfair => self.strict().deserialize_newtype_struct(name, visitor),
         }
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        let is_single = self.1 == Betfair && !self.0.get().starts_with('[');
-        let items = if is_single { vec![self.0] } else { self.parse("an array")? };
-        visitor.visit_seq(SeqDeserializer::new(items.into_iter().map(|item| Lenient(item, self.1))))
+        match self.1 {
+            _ if self.0.starts_with('[') => visitor.visit_seq(SeqDeserializer::new(self.parts())),
+            Betfair => visitor.visit_seq(SeqDeserializer::new(std::iter::once(self))),
+            Native => Err(self.expected("an array")),
+        }
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let members: BTreeMap<String, &RawValue> = self.parse("an object")?;
-        let members = members.into_iter().map(|(key, value)| (key, Lenient(value, self.1)));
+        let members = members.into_iter().map(|(key, value)| (key, Lenient(value.get(), self.1)));
         visitor.visit_map(MapDeserializer::new(members.filter(|(_, value)| !value.is_null())))
     }
 
@@ -181,9 +250,9 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let members = match self.0.get() {
+        let members = match self.0 {
             "[]" if self.1 == Betfair => Vec::new(),
-            text if text.starts_with('{') => self.0.deserialize_map(Members { name, fields, dialect: self.1 })?,
+            text if text.starts_with('{') => self.members(name, fields)?,
             _ => return Err(self.expected("an object")),
         };
         visitor.visit_map(MapDeserializer::new(members.into_iter().filter(|(_, value)| !value.is_null())))
@@ -197,11 +266,11 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     ) -> Result<V::Value, Error> {
         let word = match self.1 {
             Native => {
-                let Text(given) = Text::deserialize(self.0).unwrap_or_default();
+                let given = self.text().unwrap_or_default();
                 let word = words.iter().copied().find(|word| word.eq_ignore_ascii_case(&given));
                 word.ok_or_else(|| self.expected(&format!("`{}`", words.join("` or `"))))
             }
-            Betfair => spelt(words, bare(self.0)).ok_or_else(|| self.expected(&words.join(" or "))),
+            Betfair => spelt(words, self.bare()).ok_or_else(|| self.expected(&words.join(" or "))),
         };
         visitor.visit_enum(word?.into_deserializer())
     }
@@ -212,54 +281,6 @@ impl<'de> IntoDeserializer<'de, Error> for Lenient<'de> {
 
     fn into_deserializer(self) -> Self {
         self
-    }
-}
-
-/// A string that is copied only if it has escapes.
-#[derive(Default, Deserialize)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
-
-/// Collects the members of an object for the struct of this name.
-struct Members {
-    name: &'static str,
-    fields: &'static [&'static str],
-    dialect: Dialect,
-}
-
-impl<'de> Visitor<'de> for Members {
-    type Value = Vec<(Cow<'de, str>, Lenient<'de>)>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let (Self { name, fields, dialect }, mut members, mut count) = (self, Self::Value::with_capacity(8), 0);
-        while let Some((Text(key), value)) = map.next_entry::<_, &RawValue>()? {
-            let value = Lenient(value, dialect);
-            if dialect == Native {
-                let field =
-                    fields.iter().find(|field| **field == key).ok_or_else(|| A::Error::unknown_field(&key, fields))?;
-                if members.iter().any(|(seen, _)| seen == field) {
-                    return Err(A::Error::duplicate_field(field));
-                }
-                members.push((key, value));
-            } else if !value.is_null() {
-                count += 1;
-                if count > MEMBERS_MAX {
-                    return Err(A::Error::custom(format_args!("an object may have at most {MEMBERS_MAX} members")));
-                }
-                let key = &key[..key.floor_char_boundary(SHOWN_CHARS_MAX)];
-                let is_misspelt = || fields.iter().any(|field| strsim::jaro_winkler(field, key) >= MISSPELT);
-                // The target type rejects the unknown and repeated ones that are kept.
-                match spelt(fields, key) {
-                    Some(field) => members.push((field.into(), value)),
-                    None if name == "Closed" || is_misspelt() => members.push((key.to_owned().into(), value)),
-                    None => {}
-                }
-            }
-        }
-        Ok(members)
     }
 }
 
