@@ -495,7 +495,7 @@ impl Engine {
         let mut first = std::pin::pin!(first);
         match first.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             std::task::Poll::Ready(()) => None,
-            std::task::Poll::Pending => Some(answer).filter(|_| reply.is_wanted()),
+            std::task::Poll::Pending => reply.is_wanted().then_some(answer),
         }
     }
 

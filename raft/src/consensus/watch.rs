@@ -173,3 +173,41 @@ impl<T> Drop for Receiver<T> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use openraft_rt::testing::Suite;
+
+    use super::{Watch, *};
+    use crate::consensus::runtime::SeededRuntime;
+
+    #[tokio::test(start_paused = true)]
+    async fn it_passes_the_tests_of_openraft() {
+        type Tests = Suite<SeededRuntime>;
+        Tests::test_watch_init_value().await;
+        Tests::test_watch_overwrite_init_value().await;
+        Tests::test_watch_send_error_no_receiver().await;
+        Tests::test_watch_send_if_modified().await;
+        Tests::test_watch_wait_until_ge().await;
+        Tests::test_watch_changed_marks_as_seen().await;
+        Tests::test_watch_borrow_and_update_marks_seen().await;
+        Tests::test_watch_changed_returns_immediately_when_unseen().await;
+        Tests::test_watch_changed_reports_final_value_before_close().await;
+        Tests::test_watch_multiple_borrow_then_changed().await;
+        Tests::test_watch_wait_loop_pattern().await;
+        Tests::test_watch_multiple_receivers().await;
+        Tests::test_watch_subscribe().await;
+    }
+
+    #[test]
+    fn a_receiver_leaves_no_waker_behind() {
+        let (sender, receiver) = <Watch as watch::Watch>::channel(());
+        let mut waiting = [receiver.clone(), receiver];
+        for _ in 0..3 {
+            assert!(waiting.iter_mut().all(|one| one.poll_changed(&Context::from_waker(Waker::noop())).is_pending()));
+        }
+        assert_eq!(sender.0.waiting().wakers.len(), 2);
+        drop(waiting);
+        assert!(sender.0.waiting().wakers.is_empty());
+    }
+}

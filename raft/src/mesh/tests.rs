@@ -255,3 +255,19 @@ fn a_bulk_request_is_answered_and_failed_in_the_bulk_class() {
     mesh.disconnected(NodeId(2), &[Class::Bulk]);
     assert_eq!(call.now_or_never(), Some(Err(Lost::Broken)));
 }
+
+#[test]
+fn a_request_that_wants_no_reply_gets_none() {
+    let ((wire, mesh), (other_wire, other)) = (mesh(), mesh());
+    mesh.tell(Class::Raft, NodeId(2), Kind::Append, 7, |body| body.push(1));
+    mesh.flush();
+    let (_, class, frame) = wire.sent.lock().unwrap().remove(0);
+    let mut bodies = Vec::new();
+    other.receive(NodeId(1), class, frame, |incoming| {
+        other.reply(incoming.reply, |body| body.push(2));
+        bodies.push(incoming.body);
+    });
+    other.flush();
+    assert_eq!(bodies, [&[1][..]]);
+    assert_eq!((other_wire.sent.lock().unwrap().len(), mesh.status().pending), (0, 0));
+}

@@ -90,11 +90,12 @@ impl<K: Ord + Send + 'static, E: Entity> ActorPool<K, E> {
         lock(&self.slots).active.values().filter(|slot| !slot.is_idle()).for_each(|slot| slot.send(message()));
     }
 
-    /// Stops the spare actors that were unused since the last sweep. Then passivates the idle actors that were unused
-    /// since then, or `all` idle ones.
+    /// Stops the spare actors that were unused since the last sweep, but for one, which serves a quiet cell. Then
+    /// passivates the idle actors that were unused since then, or `all` idle ones.
     pub fn sweep(&self, all: bool) {
         let slots = &mut *lock(&self.slots);
-        slots.spare.drain(..slots.unused).for_each(|slot| slot.actor.stop(None));
+        let stale = slots.unused.min(slots.spare.len().saturating_sub(1));
+        slots.spare.drain(..stale).for_each(|slot| slot.actor.stop(None));
         let threshold = slots.reuse_threshold;
         slots.passivate(|slot| slot.is_idle() && (all || !slot.used_since_sweep));
         slots.active.values_mut().for_each(|slot| slot.used_since_sweep = false);

@@ -4,6 +4,7 @@
 
 use std::{
     fmt,
+    pin::{Pin, pin},
     sync::Mutex,
     time::{Instant, SystemTime, UNIX_EPOCH},
 };
@@ -90,7 +91,15 @@ pub const EVENT_INTERVAL: u32 = 200;
 
 /// Runs `work` on a single-threaded runtime. The actors rely on its order of tasks.
 pub fn on_runtime<T>(work: impl Future<Output = T>) -> T {
-    runtime().expect("the system gives a runtime").block_on(work)
+    let mut output = None;
+    block_on(pin!(async { output = Some(work.await) }));
+    output.expect("the work has ended")
+}
+
+/// Not generic, or the scheduler's loop would be compiled in the caller's crate, which `release` does not optimise.
+#[inline(never)]
+fn block_on(work: Pin<&mut dyn Future<Output = ()>>) {
+    runtime().expect("the system gives a runtime").block_on(work);
 }
 
 pub(super) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {

@@ -1,10 +1,6 @@
 //! Reads a Callgrind profile, and divides its cost among the components by the type of each task.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    fs,
-    path::Path,
-};
+use std::{collections::BTreeMap, fs, path::Path};
 
 use anyhow::{Context as _, Error};
 use serde::{Deserialize, Serialize};
@@ -79,7 +75,7 @@ pub struct Profile(pub BTreeMap<&'static str, Cost>);
 impl Profile {
     pub fn read(file: &Path) -> Result<Self, Error> {
         let text = fs::read_to_string(file).with_context(|| format!("{} cannot be read", file.display()))?;
-        let (mut profile, mut names, mut callee) = (Self::default(), HashMap::new(), "");
+        let (mut profile, mut names, mut callee) = (Self::default(), BTreeMap::new(), "");
         let mut lines = text.lines();
         while let Some(line) = lines.next() {
             if let Some(("fn" | "cfn", function)) = line.split_once('=') {

@@ -116,15 +116,17 @@ async fn a_panic_restarts_one_actor_and_only_accepted_requests_are_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unused_actor_stops_and_is_not_restarted() {
+async fn unused_actors_but_one_stop_and_are_not_restarted() {
     let pool = pool();
     ask(&pool, 1).await;
-    let actor = actor(&pool, 1);
-    for expected in [ActorStatus::Running, ActorStatus::Stopped] {
+    ask(&pool, 2).await;
+    let actors = [actor(&pool, 1), actor(&pool, 2)];
+    for expected in [ActorStatus::Running, ActorStatus::Stopped, ActorStatus::Stopped] {
         pool.sweep(true);
         quiesce().await;
-        assert_eq!(actor.get_status(), expected);
+        assert_eq!(actors.each_ref().map(ractor::ActorCell::get_status), [expected, ActorStatus::Running]);
     }
+
     assert_eq!(pool.restarts(), 0);
 }
 

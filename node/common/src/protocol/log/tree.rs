@@ -46,14 +46,13 @@ impl Tree {
             return None;
         }
         let root = root_of(&self.edge);
-        self.edge.clear();
         self.push_tile(root);
         Some(root)
     }
 
-    /// Appends 256 leaves by their root. The [edge](Self::edge) must be empty.
+    /// Completes the next tile by its root, which replaces the [edge](Self::edge).
     pub fn push_tile(&mut self, mut root: Hash) {
-        debug_assert!(self.edge.is_empty());
+        self.edge.clear();
         for above in 0.. {
             if above == self.upper.len() {
                 self.upper.push(Vec::new());

@@ -55,6 +55,8 @@ enum PeerRequest {
     Query(LogQuery),
     /// For another replica. The response is a [`publisher::Confirmation`].
     Confirm(publisher::Head),
+    /// For a replica that did not confirm. The response is the number of whole tiles that it then has, if it takes them.
+    Adopt(publisher::Tiles),
 }
 
 struct Job {

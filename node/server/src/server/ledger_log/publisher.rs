@@ -5,26 +5,36 @@
 
 use std::{
     cell::{Cell, RefCell},
+    collections::BTreeMap,
     rc::Rc,
     sync::atomic::Ordering::Relaxed,
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream::FuturesUnordered};
+use futures::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
 use serde::{Deserialize, Serialize};
 use stakehold_actors::api::ledger_log::LogReplica;
-use stakehold_raft::plain;
-use tokio::{task::JoinSet, time::sleep};
+use stakehold_raft::{NodeId, machine::Stamp, plain};
+use tokio::{
+    task::JoinSet,
+    time::{sleep, timeout},
+};
 
 use super::{
     PeerRequest,
     replica::Replica,
     witnesses::Response,
-    worker::{Shared, wait_for},
+    worker::{Shared, WAIT_MAX, wait_for},
 };
-use crate::protocol::log::{checkpoint::Checkpoint, proof::ConsistencyProof, tree::Hash};
+use crate::protocol::log::{
+    checkpoint::Checkpoint,
+    proof::ConsistencyProof,
+    tree::{Hash, TILE_WIDTH},
+};
 
 const INTERVAL: Duration = Duration::from_secs(1);
+/// Tiles in one request, which stand for four million records.
+const TILES_MAX: u64 = 16_384;
 /// The problem of a tree that has not reached the journal's end.
 pub(super) const BUILDING: &str = "the leader is building its Merkle tree";
 
@@ -34,6 +44,14 @@ pub(super) struct Head {
     epoch: u32,
     size: u64,
     root: [u8; 32],
+}
+
+/// Consecutive tiles of a signed tree: each one's root, and the stamp of its last record.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Tiles {
+    epoch: u32,
+    first: u64,
+    tiles: Vec<([u8; 32], Stamp)>,
 }
 
 /// Sent between nodes as postcard: append variants only.
@@ -59,6 +77,10 @@ pub(super) struct Publisher {
     pub key: RefCell<Option<String>>,
     signing_problem: Cell<Option<&'static str>>,
     witnesses: Vec<WitnessState>,
+    /// The replica that confirmed the last root.
+    confirmer: Cell<Option<NodeId>>,
+    /// The whole tiles that each of the others is known to have.
+    adopted: RefCell<BTreeMap<NodeId, u64>>,
 }
 
 #[derive(Default)]
@@ -79,6 +101,8 @@ impl Publisher {
             current_at_ns: Cell::new(clock.monotonic_ns().max(1)),
             key: RefCell::new(settings.key.as_ref().map(|key| key.verifier().to_string())),
             signing_problem: Cell::default(),
+            confirmer: Cell::default(),
+            adopted: RefCell::default(),
             witnesses: settings.witnesses.iter().map(|_| WitnessState::default()).collect(),
             replica,
         }
@@ -98,7 +122,7 @@ impl Publisher {
         let mut requests = JoinSet::new();
         loop {
             let pause = sleep(INTERVAL);
-            self.signing_problem.set(self.sign_if_due().await.err());
+            self.signing_problem.set(self.sign_if_due(&mut requests).await.err());
             while requests.try_join_next().is_some() {}
             for (number, witness) in self.replica.shared.settings.witnesses.iter().enumerate() {
                 let signed = self.signed.borrow().clone().filter(|(signed, _)| !signed.has_signature_of(&witness.key));
@@ -112,7 +136,7 @@ impl Publisher {
         }
     }
 
-    async fn sign_if_due(&self) -> Result<(), &'static str> {
+    async fn sign_if_due(self: &Rc<Self>, requests: &mut JoinSet<()>) -> Result<(), &'static str> {
         let Replica { cell, shared, .. } = &*self.replica;
         let now_ns = shared.clock.monotonic_ns();
         let view = shared.link.replica(*cell).await.filter(|view| view.leads && may_sign(view, self.epoch));
@@ -128,28 +152,63 @@ impl Publisher {
         }
         let root = root_at(&self.replica, end.sequence).await.ok_or(BUILDING)?;
         let head = Head { epoch: self.epoch, size: end.sequence, root: root.0 };
-        let request = plain::write(&PeerRequest::Confirm(head), Vec::new());
-        let mut responses: FuturesUnordered<_> =
-            peers.iter().map(|node| shared.link.ask_peer(*node, *cell, request.clone())).collect();
-        let (mut is_confirmed, mut problem) = (peers.is_empty(), "no second replica confirms the root");
-        let (note, key) = loop {
-            if is_confirmed && let Some(signed) = sign(&self.replica, head) {
-                break signed;
-            }
-            let Some(response) = responses.next().await else {
-                return Err(if is_confirmed { "no replica has `log.key`" } else { problem });
-            };
-            match response.and_then(|bytes| plain::read(&bytes).ok()) {
-                Some(Confirmation::Agrees(Some(signed))) if shared.settings.key.is_none() => break signed,
-                Some(Confirmation::Agrees(_)) => is_confirmed = true,
-                Some(Confirmation::Differs) => problem = "another replica has a different root",
-                Some(Confirmation::Behind) | None => {}
-            }
-        };
+        let (note, key) = self.confirm_and_sign(head, &peers).await?;
         self.signed.replace(Some((Checkpoint::parse(&note)?, now_ns)));
         self.key.replace(Some(key));
         self.publish_if_cosigned();
+        for node in peers.into_iter().filter(|node| Some(*node) != self.confirmer.get()) {
+            requests.spawn_local(self.clone().send_tiles(node, head.size / TILE_WIDTH));
+        }
         Ok(())
+    }
+
+    /// Asks one replica, and the others only if that fails or is slow. Returns the checkpoint and its verifier key.
+    async fn confirm_and_sign(&self, head: Head, peers: &[NodeId]) -> Result<(String, String), &'static str> {
+        let Replica { cell, shared, .. } = &*self.replica;
+        let request = plain::write(&PeerRequest::Confirm(head), Vec::new());
+        let ask = |node| shared.link.ask_peer(node, *cell, request.clone()).map(move |response| (node, response));
+        let usual = || peers.iter().copied().cycle().nth(cell.0.into());
+        let first = self.confirmer.get().filter(|node| peers.contains(node)).or_else(usual);
+        let mut others = Vec::from_iter(peers.iter().copied().filter(|node| Some(*node) != first));
+        let mut responses: FuturesUnordered<_> = first.into_iter().map(ask).collect();
+        let (mut is_confirmed, mut problem) = (peers.is_empty(), "no second replica confirms the root");
+        loop {
+            if is_confirmed && let Some(signed) = sign(&self.replica, head) {
+                return Ok(signed);
+            }
+            let (node, response) = match timeout(WAIT_MAX, responses.next()).await {
+                Ok(Some(response)) => response,
+                Ok(None) if others.is_empty() => {
+                    return Err(if is_confirmed { "no replica has `log.key`" } else { problem });
+                }
+                Ok(None) | Err(_) => {
+                    responses.extend(others.drain(..).map(ask));
+                    continue;
+                }
+            };
+            match response.and_then(|bytes| plain::read(&bytes).ok()) {
+                Some(Confirmation::Agrees(signed)) => {
+                    self.confirmer.set(Some(node));
+                    is_confirmed = true;
+                    if let Some(signed) = signed.filter(|_| shared.settings.key.is_none()) {
+                        return Ok(signed);
+                    }
+                }
+                Some(Confirmation::Differs) => problem = "another replica has a different root",
+                Some(Confirmation::Behind) | None => {}
+            }
+        }
+    }
+
+    /// Sends what the node lacks of the first `count` tiles. The first request only finds out what that is.
+    async fn send_tiles(self: Rc<Self>, node: NodeId, count: u64) {
+        let Replica { cell, shared, .. } = &*self.replica;
+        let first = self.adopted.borrow().get(&node).copied().unwrap_or(count);
+        let tiles = Tiles { epoch: self.epoch, first, tiles: self.replica.tiles(first..count.min(first + TILES_MAX)) };
+        let response = shared.link.ask_peer(node, *cell, plain::write(&PeerRequest::Adopt(tiles), Vec::new())).await;
+        if let Some(Some(count)) = response.and_then(|bytes| plain::read(&bytes).ok()) {
+            self.adopted.borrow_mut().insert(node, count);
+        }
     }
 
     fn publish_if_cosigned(&self) {
@@ -218,11 +277,18 @@ pub(super) async fn confirm(replica: &Replica, head: Head) -> Confirmation {
     }
 }
 
+/// The side of any other replica.
+pub(super) async fn adopt(replica: &Replica, Tiles { epoch, first, tiles }: Tiles) -> Option<u64> {
+    let view = replica.shared.link.replica(replica.cell).await.filter(|view| may_sign(view, epoch))?;
+    Some(replica.adopt(first, &tiles, view.end?.sequence))
+}
+
 fn may_sign(view: &LogReplica, epoch: u32) -> bool {
     view.log.epoch == epoch && !view.log.is_restored
 }
 
 async fn root_at(replica: &Replica, size: u64) -> Option<Hash> {
+    replica.wake();
     replica.shared.poll_now.notify_one();
     wait_for(|| (replica.end().sequence >= size).then_some(())).await?;
     replica.with_prefix(size, None, |tree| tree.root()).await.ok()

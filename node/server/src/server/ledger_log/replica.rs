@@ -1,5 +1,8 @@
 //! The Merkle tree of one local replica. It is built from that replica's own records, and reads them again for any leaf
 //! hash that it does not keep.
+//!
+//! A signature needs two replicas. The others rest while the leader sends them the roots of the tiles that it has signed,
+//! so they have little to catch up when they are needed.
 
 use std::{
     cell::{Cell, Ref, RefCell},
@@ -7,6 +10,7 @@ use std::{
     ops::{ControlFlow, Range},
     rc::Rc,
     sync::atomic::Ordering::Relaxed,
+    time::Duration,
 };
 
 use stakehold_actors::{
@@ -19,6 +23,7 @@ use stakehold_raft::{
     machine::Stamp,
 };
 use tlog_tiles::record_hash;
+use tokio::time::Instant;
 
 use super::{tree_file::TreeFile, worker::Shared};
 use crate::{
@@ -31,6 +36,9 @@ use crate::{
 
 /// New tiles after which the file is written, at the latest.
 const UNSAVED_TILES_MAX: u64 = 1_024;
+/// How long a replica rests after the leader has sent it tiles.
+const REST: Duration = Duration::from_secs(10);
+
 pub(super) const UNAVAILABLE: LogError = LogError::Api(ApiError::Unavailable);
 
 pub(super) struct Replica {
@@ -42,6 +50,7 @@ pub(super) struct Replica {
     /// The whole tiles that the file has.
     saved: Cell<u64>,
     save_failed: Cell<bool>,
+    rests_until: Cell<Option<Instant>>,
 }
 
 #[derive(Default)]
@@ -52,17 +61,30 @@ struct State {
     end: Position,
 }
 
+impl State {
+    fn push_tile(&mut self, root: Hash, at: Stamp) {
+        self.tree.push_tile(root);
+        self.stamps.push(at);
+        self.end = Position { sequence: self.tree.size(), at };
+    }
+}
+
 impl Replica {
     pub fn load(shared: Rc<Shared>, cell: CellId, secret: SaltSecret) -> Self {
         let (file, mut state) =
             (TreeFile::new(shared.settings.directory.join(cell.to_string()), &secret), State::default());
-        for (root, at) in file.read() {
-            state.tree.push_tile(root);
-            state.stamps.push(at);
-            state.end = Position { sequence: state.tree.size(), at };
-        }
+        file.read().for_each(|(root, at)| state.push_tile(root, at));
         let (saved, save_failed) = (Cell::new(state.tree.whole_tiles()), Cell::new(false));
-        Self { cell, shared, secret, file, state: RefCell::new(state), saved, save_failed }
+        Self {
+            cell,
+            shared,
+            secret,
+            file,
+            state: RefCell::new(state),
+            saved,
+            save_failed,
+            rests_until: Cell::default(),
+        }
     }
 
     pub fn tree(&self) -> Ref<'_, Tree> {
@@ -72,6 +94,35 @@ impl Replica {
     /// The position after the tree's last leaf.
     pub fn end(&self) -> Position {
         self.state.borrow().end
+    }
+
+    pub fn is_resting(&self) -> bool {
+        self.rests_until.get().is_some_and(|until| Instant::now() < until)
+    }
+
+    pub fn wake(&self) {
+        self.rests_until.take();
+    }
+
+    /// The root and the last stamp of each of these whole tiles, as far as the tree has them.
+    pub fn tiles(&self, numbers: Range<u64>) -> Vec<([u8; 32], Stamp)> {
+        let state = self.state.borrow();
+        let tiles = state.tree.level(1).iter().map(|root| root.0).zip(state.stamps.iter().copied());
+        tiles.take(numbers.end as usize).skip(numbers.start as usize).collect()
+    }
+
+    /// Takes signed tiles from the number `first` on, as far as they extend the tree within a journal of `records`, and
+    /// rests. Returns the number of whole tiles.
+    pub fn adopt(&self, first: u64, tiles: &[([u8; 32], Stamp)], records: u64) -> u64 {
+        for (number, (root, at)) in (first..records / TILE_WIDTH).zip(tiles) {
+            let mut state = self.state.borrow_mut();
+            if number == state.tree.whole_tiles() {
+                state.push_tile(Hash(*root), *at);
+            }
+        }
+        self.save();
+        self.rests_until.set(Some(Instant::now() + REST));
+        self.tree().whole_tiles()
     }
 
     /// Adds the records up to `end`. A failure leaves the rest for the next call.

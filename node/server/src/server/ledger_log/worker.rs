@@ -32,7 +32,7 @@ use crate::{protocol::log::keys::random_bytes, sys::world::SystemEntropy};
 /// Short enough that most records are read from the open volume, which is in memory.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The longest wait for a tree or a checkpoint, and the pause between its checks.
-const WAIT_MAX: Duration = Duration::from_secs(3);
+pub(super) const WAIT_MAX: Duration = Duration::from_secs(3);
 const WAIT_POLL: Duration = Duration::from_millis(20);
 
 /// What all tasks of the thread use.
@@ -146,6 +146,7 @@ impl Worker {
             publisher: None,
         });
         if let Some(end) = view.end.filter(|end| end.sequence > log.replica.end().sequence)
+            && (view.leads || !log.replica.is_resting())
             && log.catching_up.as_ref().is_none_or(|task| task.0.is_finished())
         {
             let replica = log.replica.clone();
@@ -169,6 +170,10 @@ impl Worker {
                     plain::write(&publisher::confirm(&replica, head).await, Vec::new())
                 }
                 (PeerRequest::Confirm(_), None) => plain::write(&Confirmation::Behind, Vec::new()),
+                (PeerRequest::Adopt(tiles), Some(replica)) => {
+                    plain::write(&publisher::adopt(&replica, tiles).await, Vec::new())
+                }
+                (PeerRequest::Adopt(_), None) => return,
             };
             drop(reply.send(response));
         };

@@ -9,13 +9,13 @@ use super::args::{
     ModeArg::{self, Api, Failover, Feed, Http, Memory, Mix, Neighbour, Quic, Settle, Surge},
     Protocol, TokensArg,
 };
+use crate::identity::founding::cells_for;
 use crate::tools::bench::{
     exchange_api::WALLETS_MAX,
     modes::{check_length, settle, surge},
     tokens::REVOCABLE_MAX,
     workload::WALLETS_SPAN,
 };
-use stakehold_common::identity::founding::cells_for;
 
 const RATES_MAX: usize = 32;
 const FEED_RATE_MAX: u32 = 10_000;

@@ -37,7 +37,7 @@ pub fn check(layout: &mut InitArgs, options: &mut InitOptions, cells: Cells) -> 
     if layout.renew {
         return Err("--renew is a flag of `stakehold init`.".into());
     }
-    if ![stakehold_common::identity::founding::CELLS, cells.count()].contains(&layout.cells) {
+    if ![crate::identity::founding::CELLS, cells.count()].contains(&layout.cells) {
         return Err(format!("--cells: a restored cluster has the old one's {} cells.", cells.count()));
     }
     (layout.cells, options.without_permit) = (cells.count(), true);

@@ -4,6 +4,7 @@ mod cell;
 mod crash;
 mod formats;
 mod keys;
+mod resting;
 mod restore;
 pub mod support;
 mod witness;
