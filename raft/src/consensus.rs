@@ -26,6 +26,7 @@ mod members;
 mod network;
 mod offspring;
 #[cfg(feature = "simulation")]
+mod queue;
 mod report;
 mod runtime;
 mod shipping;

@@ -46,7 +46,8 @@ pub(crate) fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Comman
             Command::Execute { instruction: twisted(instruction, rng)?, admission: *admission }
         }
         Command::Fund(fund) => Command::Fund(Fund { instruction: twisted(&fund.instruction, rng)?, ..fund.clone() }),
-        Command::Marker { .. }
+        Command::FundAll(_)
+        | Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
         | Command::OpenLog { .. }

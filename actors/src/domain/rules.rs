@@ -138,4 +138,6 @@ rules! {
     selection_ids,
     /// A deposit at Stripe has a checkout only while Stripe offers one.
     checkout_ends,
+    /// A wallet pays for the orders of a call as one.
+    pooled_funding,
 }

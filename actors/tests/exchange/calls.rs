@@ -87,6 +87,22 @@ async fn calls_keep_their_order_and_a_cancel_refunds_them_wherever_the_wallet_is
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_call_is_paid_as_one_unless_the_wallet_lacks_the_sum() {
+    let cluster = start(3).await;
+    let (local, market) = populate(&cluster, 0).await;
+    for account in [local, populate(&cluster, remote_cell(&cluster)).await.0] {
+        assert_eq!(accepted(cluster.call(1, backs(account, market, "all", 5)).await).len(), 5);
+        let orders = [STAKE, MONEY, STAKE].map(|size| order(1, Side::Back, 300, size)).to_vec();
+        cluster.call(1, Request::Place { account, market, reference: reference("some"), orders }).await.unwrap();
+        let statement = cluster.call(1, Request::Statement { account, before: None, limit: 10 }).await;
+        let Ok(Response::Statement { lines }) = statement else { panic!("{statement:?}") };
+        let paid: Vec<i64> = lines.iter().filter(|line| &*line.kind == "fund").map(|line| line.amount.0).collect();
+        assert_eq!(paid, [STAKE, STAKE, 5 * STAKE]);
+    }
+    assert_audit_is_zero(&cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn fundings_that_are_lost_with_the_wallets_leader_are_retried_and_charged_once() {
     for groups in [CELLS, 3] {
         let mut cluster = start(groups).await;
@@ -98,7 +114,7 @@ async fn fundings_that_are_lost_with_the_wallets_leader_are_retried_and_charged_
             plain(exchange.call(Call { principal: Principal::Operator, request_id: 0, good_until, request }, ""));
         let crash = async {
             sleep(SYNC / 2).await;
-            assert_eq!(cluster.exchange(victim).load().calls, 20);
+            assert_eq!(cluster.exchange(victim).load().calls, 1);
             cluster.crash(victim).await;
         };
         assert_eq!(accepted(tokio::join!(call, crash).0).len(), 20);

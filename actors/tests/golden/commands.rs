@@ -181,6 +181,7 @@ fn command_encoding_is_stable() {
                 let test = Box::new(PriceTest { state: 7, conflicts: vec![MARKET] });
                 Command::Tested { test, command: Box::new(Command::Step) }
             },
+            "fund all": Command::FundAll(_) => Command::FundAll(crate::golden::fundings()),
             "step": Command::Step => Command::Step,
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>

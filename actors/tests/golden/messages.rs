@@ -72,6 +72,7 @@ fn message_encoding_is_stable() {
             "correction": Message::Correction(_) => Message::Correction(Box::new(
                 stakehold_actors::domain::corrections::CorrectionMessage::Paid { market: MARKET, lines: vec![(ACCOUNT, Minor(5))] },
             )),
+            "funded all": Message::FundedAll { .. } => Message::FundedAll { funds: crate::golden::fundings(), discount_bp: 2_500 },
             "rules": Message::Oversight(_) => Oversight::Rules(Policy::default(), Safeguards::NEW).into(),
         });
     });

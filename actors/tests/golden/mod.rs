@@ -22,7 +22,8 @@ mod sportsbook;
 use stakehold_actors::domain::{
     ordering::{
         delay::DelayRules,
-        instruction::{Admission, Instruction, Replacement},
+        fundings::Fundings,
+        instruction::{Admission, Fund, Instruction, Replacement},
     },
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side},
 };
@@ -52,6 +53,16 @@ fn place() -> Instruction {
         reference: reference("place-1"),
         index: 3,
     })
+}
+
+/// The second is encoded as the next order, and the third whole.
+fn fundings() -> Fundings {
+    let Instruction::Place(first) = place() else { unreachable!() };
+    let fund = |index| {
+        let instruction = Instruction::Place(OrderRequest { index, ..first.clone() });
+        Fund { instruction, admission: admission(), attempt: 1, amount: Minor(5_000) }
+    };
+    Fundings::new([3, 4, 6].map(fund).to_vec()).unwrap()
 }
 
 fn replace() -> Instruction {

@@ -7,10 +7,10 @@
 use std::{fmt, future::Future, pin::Pin, sync::Arc, task, time::Duration};
 
 use openraft_rt::{AsyncRuntime, Instant};
-use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
+use openraft_rt_tokio::{TokioInstant, TokioMutex, TokioOneshot, TokioRuntime};
 use rand::TryRng;
 
-use super::watch::Watch;
+use super::{queue::Queue, watch::Watch};
 use crate::{seam::Entropy, timer};
 
 tokio::task_local! {
@@ -114,7 +114,7 @@ impl AsyncRuntime for SeededRuntime {
     type TimeoutError = tokio::time::error::Elapsed;
     type Timeout<R, T: Future<Output = R> + Send> = timer::Timeout<T>;
     type ThreadLocalRng = NodeRng;
-    type Mpsc = TokioMpsc;
+    type Mpsc = Queue;
     type Watch = Watch;
     type Oneshot = TokioOneshot;
     type Mutex<T: Send + 'static> = TokioMutex<T>;

@@ -15,6 +15,7 @@ use stakehold_raft::{
 };
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::oracles::facts::one_by_one;
 use crate::{
     books::{Books, Entry},
     table::Table,
@@ -152,15 +153,17 @@ impl Coverage {
                 (Item::Deliver(delivery), Outcome::Receipt(receipt)) => {
                     // What is new of a delivery is its end.
                     for body in delivery.messages.iter().rev().take(receipt.taken as usize).rev() {
-                        if let Ok(Message::Funded(funded) | Message::Unpaid { funded, .. }) = postcard::from_bytes(body)
-                        {
-                            self.step(entry, &funded.instruction.key(), Step::Arrived);
+                        for message in postcard::from_bytes(body).into_iter().flat_map(one_by_one) {
+                            if let Message::Funded(funded) | Message::Unpaid { funded, .. } = message {
+                                self.step(entry, &funded.instruction.key(), Step::Arrived);
+                            }
                         }
                     }
                 }
                 _ => {}
             }
         }
+
         for effect in entry.effects {
             match effect {
                 Effect::OrderPending { key, .. } => self.step(entry, key, Step::Pending),
@@ -173,9 +176,9 @@ impl Coverage {
 
     fn command(&mut self, entry: &Entry<'_>, command: &Command, verdict: &Verdict) {
         let (market, word) = match command {
-            Command::Fund(fund) => {
+            Command::Fund(_) | Command::FundAll(_) => {
                 let step = if *verdict == Verdict::Funding { Step::Funded } else { Step::NotFunded };
-                return self.step(entry, &fund.instruction.key(), step);
+                return command.fundings().iter().for_each(|fund| self.step(entry, &fund.instruction.key(), step));
             }
             Command::Execute { instruction, .. } => return self.step(entry, &instruction.key(), Step::Executed),
             Command::Open { market } => (market, Word::Open),
@@ -220,7 +223,7 @@ impl Coverage {
 /// What it is to the money protocol; a marker of an audit is nothing to it.
 fn sent(message: &Message) -> Option<Sent> {
     Some(match message {
-        Message::Funded(_) | Message::Unpaid { .. } => Sent::Funding,
+        Message::Funded(_) | Message::FundedAll { .. } | Message::Unpaid { .. } => Sent::Funding,
         Message::Credits { lines, .. } => match lines.first()?.kind {
             CreditKind::Return => Sent::Return,
             CreditKind::Release => Sent::Release,

@@ -7,7 +7,10 @@ use stakehold_actors::{
     domain::{
         base::Needed,
         command::{Command, Verdict},
-        ordering::instruction::{Action, Admission, Fund, Instruction, OrderKey, Replacement},
+        ordering::{
+            fundings::Fundings,
+            instruction::{Action, Admission, Fund, Instruction, OrderKey, Replacement},
+        },
         types::{
             AccountId, MarketId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side,
         },
@@ -33,8 +36,27 @@ impl Run {
         if self.exacting {
             self.cap_it(cell, instruction.account(), amount);
         }
-        let fund = Command::Fund(Fund { instruction, admission, attempt, amount });
-        self.intents.push_back(Intent::Propose(cell, fund));
+        let fund = Fund { instruction, admission, attempt, amount };
+        let command = self.with_later_orders(&fund).map_or(Command::Fund(fund), Command::FundAll);
+        self.intents.push_back(Intent::Propose(cell, command));
+    }
+
+    /// Now and then the call has more orders, on either side, and their money may not be enough.
+    fn with_later_orders(&mut self, first: &Fund) -> Option<Fundings> {
+        let Instruction::Place(order) = &first.instruction else { return None };
+        if first.attempt > 1 || !self.rng.percent(10) {
+            return None;
+        }
+        let mut funds = vec![first.clone()];
+        for index in order.index + 1..=order.index + 1 + self.rng.below(3) as u16 {
+            let side = if self.rng.percent(50) { Side::Back } else { Side::Lay };
+            let instruction =
+                Instruction::Place(OrderRequest { index, side, runner: self.runner(order.market), ..order.clone() });
+            self.instructions.push_back((instruction.clone(), first.admission.good_until));
+            let amount = if self.rng.percent(20) { Minor::ZERO } else { first.amount };
+            funds.push(Fund { instruction, amount, ..*first });
+        }
+        Fundings::new(funds)
     }
 
     /// Of few amounts: from now on the account may have exactly that much more in markets, or a penny less.
@@ -180,7 +202,7 @@ impl Run {
             false => 10_000,
         };
         self.instructions.push_back((instruction.clone(), self.now + LIFE.start + self.rng.below(life)));
-        if self.instructions.len() > REMEMBERED {
+        while self.instructions.len() > REMEMBERED {
             self.instructions.pop_front();
         }
         self.intents.push_back(Intent::Try(instruction));

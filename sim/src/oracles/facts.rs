@@ -10,7 +10,7 @@ use stakehold_actors::domain::{
     ordering::{
         batch::Batch,
         cash_out::CashOutRecord,
-        instruction::{Admission, Instruction, OrderKey},
+        instruction::{Admission, Fund, Funded, Instruction, OrderKey},
     },
     past::format::{BOOK_SAFEGUARDS, STAFF_SAFEGUARDS},
     reads::fills::Fill,
@@ -25,12 +25,23 @@ use stakehold_raft::{
 
 use crate::books::Entry;
 
-/// A message that an item of the entry took in.
+/// What a message means: fundings that were paid as one arrive one by one.
+pub fn one_by_one(message: Message) -> Vec<Message> {
+    let Message::FundedAll { funds, discount_bp } = message else { return vec![message] };
+    let funded = |Fund { instruction, admission, attempt, amount }| {
+        Message::Funded(Funded { instruction, admission, attempt, amount, refusal: None, discount_bp })
+    };
+    funds.into_iter().map(funded).collect()
+}
+
+/// A message that an item of the entry took in, [one by one](one_by_one).
 #[derive(Debug)]
 pub struct Taken {
     /// Which item.
     pub item: usize,
     pub message: Message,
+    /// If it was paid as one with others: how many of them follow.
+    pub later: Option<usize>,
 }
 
 /// The messages an entry took in, in order, and sent, stream by stream.
@@ -134,16 +145,17 @@ impl<'a> Facts<'a> {
 
     /// The instructions that an item brought to this cell.
     pub fn instructions(&self, item: usize) -> impl Iterator<Item = (&Instruction, &Admission)> {
-        let told = match &self.entry.items[item] {
-            Item::Command(Command::Execute { instruction, admission }) => Some((instruction, admission)),
-            Item::Command(Command::Fund(fund)) => Some((&fund.instruction, &fund.admission)),
-            _ => None,
+        let (told, funds) = match &self.entry.items[item] {
+            Item::Command(Command::Execute { instruction, admission }) => (Some((instruction, admission)), &[][..]),
+            Item::Command(command) => (None, command.fundings()),
+            _ => (None, &[][..]),
         };
+
         let came = self.taken_by(item).filter_map(|taken| match &taken.message {
             Message::Funded(funded) | Message::Unpaid { funded, .. } => Some((&funded.instruction, &funded.admission)),
             _ => None,
         });
-        told.into_iter().chain(came)
+        told.into_iter().chain(funds.iter().map(|fund| (&fund.instruction, &fund.admission))).chain(came)
     }
 
     /// Updates the instructions that wait in a firm delay, and notes those that have stopped.
@@ -215,9 +227,10 @@ impl<'a> Facts<'a> {
             | Command::Protect { account, .. }
             | Command::CancelEverywhere { account } => self.accounts.push(*account),
             Command::Payment(command) => self.accounts.push(command.account()),
-            Command::Fund(fund) => {
-                self.accounts.push(fund.instruction.account());
-                self.stake(fund.instruction.market(), fund.instruction.account());
+            Command::Fund(_) | Command::FundAll(_) => {
+                let first = &command.fundings()[0].instruction;
+                self.accounts.push(first.account());
+                self.stake(first.market(), first.account());
             }
             Command::Execute { instruction, .. } => self.stake(instruction.market(), instruction.account()),
             Command::Cancel { account, market, .. }
@@ -265,6 +278,7 @@ impl<'a> Facts<'a> {
             Message::CancelAll { account, market } => self.stake(*market, *account),
             Message::Left { accounts, .. } => self.accounts.extend_from_slice(accounts),
             Message::CancelTakenIn { account } => self.accounts.push(*account),
+            Message::FundedAll { .. } => unreachable!("it is taken in one by one"),
             Message::Marker { .. }
             | Message::Policy(_)
             | Message::Standing { .. }

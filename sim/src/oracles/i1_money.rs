@@ -73,6 +73,7 @@ pub struct Money {
 fn value(message: &Message) -> i128 {
     match message {
         Message::Funded(funded) | Message::Unpaid { funded, .. } => i128::from(funded.amount.0),
+        Message::FundedAll { funds, .. } => funds.iter().map(|fund| i128::from(fund.amount.0)).sum(),
         Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
         Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
         Message::CancelAll { .. }

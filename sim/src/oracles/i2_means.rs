@@ -144,7 +144,8 @@ impl Purses {
                 let purse = self.purses.entry(*account).or_default();
                 purse.cap = Some(purse.cap.map_or(*cap, |lowest| lowest.min(*cap)));
             }
-            Command::Fund(fund) => {
+            Command::Fund(_) | Command::FundAll(_) => {
+                let fund = &command.fundings()[0];
                 let purse = self.purses.entry(fund.instruction.account()).or_default();
                 let market = fund.instruction.market();
                 purse.is_excused |= *purse.market.get_or_insert(market) != market || !self.is_promised;

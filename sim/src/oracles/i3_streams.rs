@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
     Violation, ensure,
-    facts::{Taken, Traffic},
+    facts::{Taken, Traffic, one_by_one},
 };
 use crate::books::{Books, Entry};
 
@@ -70,7 +70,10 @@ impl Streams {
                 return Err(Violation::new("I3", format!("a delivery to {} has no receipt", entry.cell)));
             };
             for message in self.delivered(books, entry.cell, delivery, *receipt)? {
-                traffic.taken.push(Taken { item: number, message });
+                let mut later = if let Message::FundedAll { funds, .. } = &message { 0..funds.len() } else { 0..0 };
+                for message in one_by_one(message) {
+                    traffic.taken.push(Taken { item: number, message, later: later.next_back() });
+                }
             }
         }
         self.sent(books, entry.cell, &mut traffic)?;

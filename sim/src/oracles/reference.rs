@@ -32,7 +32,7 @@ mod sportsbook;
 mod views;
 mod wallet;
 
-use std::{collections::BTreeMap, mem::take};
+use std::{collections::BTreeMap, iter::repeat, mem::take};
 
 use smallvec::SmallVec;
 use stakehold_actors::{
@@ -56,7 +56,10 @@ use self::{
     cell::{Cell, Sent, Told},
     wallet::STATEMENT_LINES,
 };
-use super::{Violation, ensure, facts::Facts};
+use super::{
+    Violation, ensure,
+    facts::{Facts, one_by_one},
+};
 use crate::books::{Books, CONGESTED_AT};
 
 type Real = stakehold_actors::domain::cell::Cell;
@@ -64,7 +67,7 @@ type Real = stakehold_actors::domain::cell::Cell;
 /// Whether the entry found the stream to the cell that a funding or a ticket's leg goes to at its bound.
 fn is_congested(command: &Command, books: &Books, facts: &Facts<'_>) -> bool {
     match command {
-        Command::Fund(fund) => is_full(fund.instruction.market(), books, facts),
+        Command::Fund(_) | Command::FundAll(_) => is_full(command.fundings()[0].instruction.market(), books, facts),
         Command::Sportsbook(command) => matches!(&**command, BookCommand::Place(priced) | BookCommand::Hold(priced)
             if priced.request.legs.iter().any(|leg| is_full(leg.market, books, facts))),
         _ => false,
@@ -109,7 +112,10 @@ impl Exchange {
                 naive.report_paid_debts();
             }
             for taken in facts.taken_by(number) {
-                naive.message(&taken.message);
+                match (&taken.message, taken.later) {
+                    (Message::Funded(funded), Some(later)) => naive.arrive_with_others(funded, later),
+                    (message, _) => naive.message(message),
+                }
                 if let (Item::Deliver(delivery), Message::Sportsbook(_)) = (item, &taken.message) {
                     let note = self.notes.entry((delivery.from, entry.cell)).or_default().pop_front();
                     naive.take_note(delivery.from, note.expect("it was compared when it was sent"));
@@ -297,9 +303,12 @@ type Line = (CellId, u8, MarketId, AccountId, i64, u8, i64);
 type Funding<'a> = (CellId, &'a Funded, Option<i64>);
 
 fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), Violation> {
+    let messages: Vec<(CellId, Message)> =
+        messages.iter().flat_map(|(to, message)| repeat(*to).zip(one_by_one(message.clone()))).collect();
     let (mut fundings, mut lines): (Vec<Funding<'_>>, Vec<Line>) = (vec![], vec![]);
-    for (to, message) in messages {
+    for (to, message) in &messages {
         match message {
+            Message::FundedAll { .. } => unreachable!("it is compared one by one"),
             Message::Funded(funded) => fundings.push((*to, funded, None)),
             Message::Unpaid { funded, means } => fundings.push((*to, funded, Some(means.0))),
             Message::Credits { market, lines: credits } => lines.extend(

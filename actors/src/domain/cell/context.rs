@@ -17,7 +17,7 @@ use crate::domain::{
     reads::views::Few,
     records::Recorder,
     state::{State, Subjects},
-    types::{AccountId, MarketId},
+    types::{AccountId, MarketId, Minor},
     wallet::transfers::{CollectLine, CreditLine, max_lines},
 };
 
@@ -37,6 +37,14 @@ pub(super) struct Context<'a> {
     pub credits: LineBatches<CreditLine>,
     pub collects: LineBatches<CollectLine>,
     pub left: LineBatches<AccountId>,
+    pub pool: Option<Pool>,
+}
+
+/// While the orders of a call are decided, the margin that they release stays in [`Account::Held`] for the later ones.
+pub(super) struct Pool {
+    pub account: AccountId,
+    pub market: MarketId,
+    pub spare: Minor,
 }
 
 impl Cell {
@@ -61,6 +69,7 @@ impl Cell {
             credits: LineBatches(Vec::new()),
             collects: LineBatches(Vec::new()),
             left: LineBatches(Vec::new()),
+            pool: None,
         };
         let result = act(subjects, &mut turn);
         turn.report_paid_debts();

@@ -35,6 +35,7 @@ impl Subjects {
                 accounts::set_discount(turn, account, discount_bp, &reference).map(Verdict::Wallet)
             }
             Command::Fund(fund) => turn.fund(customers, fund),
+            Command::FundAll(funds) => turn.fund_all(customers, funds),
             Command::Heartbeat { account, timeout_ms } => customers::heartbeat(turn, account, timeout_ms).map(done),
             Command::CancelEverywhere { account } => customers::cancel_everywhere(turn, account).map(done),
             Command::CreateMarket { definition, reference } => lifecycle
@@ -171,6 +172,9 @@ impl Subjects {
         let Self { customers, admin, book, .. } = self;
         match message {
             Message::Funded(funded) => turn.funded(customers, from, funded),
+            Message::FundedAll { funds, discount_bp } => {
+                turn.funded_all(customers, turn.transit_from(from), funds, discount_bp);
+            }
             Message::Unpaid { funded, means } => turn.apply_funding(customers, funded, Some(means)),
             Message::Credits { market, lines } => turn.credits(from, market, &lines),
             Message::Collect { market, lines } => self.collect(turn, from, market, &lines),

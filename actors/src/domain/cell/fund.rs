@@ -8,9 +8,12 @@ use crate::domain::{
     command::{Message, Verdict},
     customers::Customers,
     ledger::Account,
-    ordering::instruction::{Fund, Funded},
+    ordering::{
+        fundings::Fundings,
+        instruction::{Fund, Funded},
+    },
     sportsbook::Host as _,
-    types::{AccountId, MarketId, Minor, Refusal},
+    types::{MarketId, Minor, Refusal},
     wallet::{MAX_BALANCE, statement::LineKind, transfers::CreditLine},
 };
 
@@ -20,29 +23,58 @@ impl Context<'_> {
         if self.rules.funding_of_nothing { Minor::ZERO } else { Minor(1) }
     }
 
-    /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
-    /// without money: only the market's cell decides, and the margin there may suffice by then.
-    pub(super) fn fund(&mut self, customers: &Customers, fund: Fund) -> Result<Verdict, Refusal> {
-        let Fund { instruction, admission, attempt, amount } = fund;
-        let (account, market) = (instruction.account(), instruction.market());
-        if !self.holds_wallet(account) {
+    /// The cell that a funding goes to, unless the stream to it is congested.
+    fn destination(&self, Fund { instruction, attempt, amount, .. }: &Fund) -> Result<Option<CellId>, Refusal> {
+        if !self.holds_wallet(instruction.account()) {
             return Err(Refusal::UnknownAccount);
         }
-        let to = self.market_cell(market).ok_or(Refusal::UnknownMarket)?;
-        if amount < self.least_funding() || amount > MAX_BALANCE || attempt == 0 {
+        let to = self.market_cell(instruction.market()).ok_or(Refusal::UnknownMarket)?;
+        if *amount < self.least_funding() || *amount > MAX_BALANCE || *attempt == 0 {
             return Err(Refusal::InvalidAmount);
         }
-        if self.congested(to) {
-            reached!("fund.congested");
-            return Ok(Verdict::Busy);
+        reached!("fund.congested", self.congested(to));
+        Ok((!self.congested(to)).then_some(to))
+    }
+
+    pub(super) fn fund(&mut self, customers: &Customers, fund: Fund) -> Result<Verdict, Refusal> {
+        let Some(to) = self.destination(&fund)? else { return Ok(Verdict::Busy) };
+        self.send_funding(customers, to, fund);
+        Ok(Verdict::Funding)
+    }
+
+    /// Debits the wallet once for all, or else leaves each to its own fate.
+    pub(super) fn fund_all(&mut self, customers: &Customers, funds: Fundings) -> Result<Verdict, Refusal> {
+        if !self.rules.pooled_funding {
+            return Err(Refusal::WrongState);
         }
-        let taken = if self.now > admission.good_until {
-            Err(Refusal::Expired)
-        } else if amount == Minor::ZERO {
-            Ok(())
+        let (first, total) = (&funds[0], funds.total());
+        let Some(to) = self.destination(first)? else { return Ok(Verdict::Busy) };
+        let account = first.instruction.account();
+        if self.take_for(customers, first, total).is_err() {
+            reached!("fund.one_by_one");
+            for fund in funds {
+                self.send_funding(customers, to, fund);
+                self.report_paid_debts();
+            }
+            return Ok(Verdict::Funding);
+        }
+        reached!("fund.as_one");
+        let discount_bp = self.wallets.get(account).map_or(0, |wallet| wallet.discount_bp);
+        if to == self.id {
+            self.funded_all(customers, Account::Wallet(account), funds, discount_bp);
         } else {
-            self.take_for_market(customers, account, market, amount)
-        };
+            self.base.ledger.post(Account::Wallet(account), self.transit_to(to), total);
+            self.send(to, Message::FundedAll { funds, discount_bp });
+        }
+        Ok(Verdict::Funding)
+    }
+
+    /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
+    /// without money: only the market's cell decides, and the margin there may suffice by then.
+    fn send_funding(&mut self, customers: &Customers, to: CellId, fund: Fund) {
+        let taken = self.take_for(customers, &fund, fund.amount);
+        let Fund { instruction, admission, attempt, amount } = fund;
+        let (account, market) = (instruction.account(), instruction.market());
         let (amount, refusal) = match taken {
             Ok(()) => (amount, None),
             Err(refusal) => (Minor::ZERO, Some(refusal)),
@@ -68,16 +100,17 @@ impl Context<'_> {
             };
             self.send(to, message);
         }
-        Ok(Verdict::Funding)
     }
 
-    fn take_for_market(
-        &mut self,
-        customers: &Customers,
-        account: AccountId,
-        market: MarketId,
-        amount: Minor,
-    ) -> Result<(), Refusal> {
+    /// Takes `amount` from the wallet that `fund` names, for its market.
+    fn take_for(&mut self, customers: &Customers, fund: &Fund, amount: Minor) -> Result<(), Refusal> {
+        if self.now > fund.admission.good_until {
+            return Err(Refusal::Expired);
+        }
+        if amount == Minor::ZERO {
+            return Ok(());
+        }
+        let (account, market) = (fund.instruction.account(), fund.instruction.market());
         customers.check_funding(self, self.now, account, amount)?;
         self.base
             .wallets

@@ -37,6 +37,13 @@ impl Context<'_> {
     /// Pays a wallet, local or remote, from the ledger account `source`.
     pub(super) fn pay(&mut self, source: Account, market: MarketId, line: CreditLine) {
         assert!(!line.amount.is_negative(), "market {market} pays {line:?}");
+        if let Some(pool) = &mut self.pool
+            && (pool.account, pool.market, CreditKind::Release, line.amount)
+                == (line.account, market, line.kind, line.left_market)
+        {
+            pool.spare += line.amount;
+            return self.ledger.post(source, Account::Held(market, line.account), line.amount);
+        }
         let to = self.wallet_cell(line.account);
         if to == self.id {
             self.credit_wallet(source, market, &line);

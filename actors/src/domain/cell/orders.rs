@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use stakehold_raft::{CellId, machine::Stamp, reached};
 
-use super::{context::Context, money::TRADING};
+use super::{
+    context::{Context, Pool},
+    money::TRADING,
+};
 use crate::domain::{
     base::DedupLookup,
     command::{Effect, Verdict},
@@ -16,7 +19,8 @@ use crate::domain::{
     markets::funding::{MAX_PENDING_MS, Pending, max_attempts},
     ordering::{
         cash_out::{CashOut, CashOutRecord},
-        instruction::{Action, Admission, Funded, Instruction},
+        fundings::Fundings,
+        instruction::{Action, Admission, Fund, Funded, Instruction},
     },
     records::Record,
     retries::{
@@ -86,6 +90,23 @@ impl Context<'_> {
         self.apply_funding(customers, funded, None);
     }
 
+    /// Decides instructions that were paid as one, with money from `source`.
+    pub(super) fn funded_all(&mut self, customers: &Customers, source: Account, funds: Fundings, discount_bp: u32) {
+        let (account, market) = (funds[0].instruction.account(), funds[0].instruction.market());
+        self.ledger.post(source, Account::Held(market, account), funds.total());
+        self.pool = Some(Pool { account, market, spare: Minor::ZERO });
+        self.out.effects.reserve(4 * funds.len());
+        for Fund { instruction, admission, attempt, amount } in funds {
+            let funded = Funded { instruction, admission, attempt, amount, refusal: None, discount_bp };
+            self.apply_funding(customers, funded, None);
+            self.report_paid_debts();
+        }
+        if let Some(Pool { spare: amount, .. }) = self.pool.take().filter(|pool| pool.spare.is_positive()) {
+            let line = CreditLine { account, amount, kind: CreditKind::Release, left_market: amount };
+            self.pay(Account::Held(market, account), market, line);
+        }
+    }
+
     /// Decides a funded instruction, or holds it for more funds. Its money is already posted to [`Account::Held`]. If
     /// the wallet could not pay, it carries the wallet's refusal and possibly the account's `means`.
     pub(super) fn apply_funding(&mut self, customers: &Customers, funded: Funded, means: Option<Minor>) {
@@ -133,6 +154,15 @@ impl Context<'_> {
         }
         let mut refusal = refusal.filter(|refusal| !self.may_ask_for_less(attempt, *refusal));
         let mut tried = self.attempt(customers, &instruction, admission, available);
+        if let Err(PlaceError::Short(short)) = tried
+            && self.pool.as_ref().is_some_and(|pool| pool.spare >= short)
+            && let Ok(taken) = self.attempt(customers, &instruction, admission, available + short)
+            && let Some(pool) = &mut self.pool
+        {
+            reached!("fund.from_earlier_orders");
+            pool.spare -= short;
+            tried = Ok(taken);
+        }
         if let (Err(PlaceError::Short(short)), Some(means)) = (&mut tried, means)
             && self.markets.means_suffice(&instruction, attempt, available + *short, means)
         {

@@ -6,7 +6,7 @@ use stakehold_raft::machine::Stamp;
 use crate::domain::{
     corrections::CorrectionMessage,
     customers::{credentials::NameKey, links::LinkMessage, restrictions::Standing},
-    ordering::instruction::Funded,
+    ordering::{fundings::Fundings, instruction::Funded},
     sportsbook::BookMessage,
     staff::{Claim, Policy, Safeguards},
     types::{AccountId, MarketId, Minor},
@@ -80,6 +80,11 @@ pub enum Message {
     Correction(Box<CorrectionMessage>),
     /// From format 13 on. It raises its receiver to that format.
     Oversight(Box<Oversight>),
+    /// Wallet to market, from format 13 on: as one [`Message::Funded`] for each, all of them paid.
+    FundedAll {
+        funds: Fundings,
+        discount_bp: u32,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,6 +109,7 @@ impl Message {
     pub(crate) fn money(&self) -> i128 {
         match self {
             Message::Funded(funded) => i128::from(funded.amount.0),
+            Message::FundedAll { funds, .. } => i128::from(funds.total().0),
             Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
             Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
             Message::Unpaid { .. }

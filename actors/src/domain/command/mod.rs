@@ -33,6 +33,7 @@ use crate::domain::{
         options::{MarketOptions, NonRunners},
     },
     matches::MatchCall,
+    ordering::fundings::Fundings,
     ordering::{
         batch::{Amended, Amendments},
         delay::DelayRules,
@@ -261,9 +262,19 @@ pub enum Command {
         test: Box<PriceTest>,
         command: Box<Self>,
     },
+    /// For a wallet's cell: pays these as one if it can, and otherwise one by one. Before format 13 it gives `WRONG_STATE`.
+    FundAll(Fundings),
 }
 
 impl Command {
+    pub fn fundings(&self) -> &[Fund] {
+        match self {
+            Self::Fund(fund) => std::slice::from_ref(fund),
+            Self::FundAll(funds) => funds,
+            _ => &[],
+        }
+    }
+
     /// The command without its actor, its rest and its test.
     pub fn bare(&self) -> &Self {
         match self {
@@ -356,7 +367,7 @@ impl Priority {
     pub fn of(command: &Command) -> Self {
         match command {
             Command::Execute { .. } => Self::NewOrder,
-            Command::Fund(_) => Self::Funding,
+            Command::Fund(_) | Command::FundAll(_) => Self::Funding,
             Command::Login(login) => match (&login.asker, &login.action) {
                 (Asker::Admin { .. }, _) => Self::Operator,
                 // Shedding `Finish` would leave a correct password counted as a failure. The others revoke something.

@@ -81,6 +81,7 @@ pub fn deed_of(command: &Command, rules: &Rules) -> Option<Deed> {
         Command::Protect { account, change } => change.deed().for_account(*account),
         Command::Sportsbook(command) => command.deed(money, is_detailed)?,
         Command::Fund(_)
+        | Command::FundAll(_)
         | Command::Heartbeat { .. }
         | Command::RenewHeartbeat { .. }
         | Command::CancelEverywhere { .. }
@@ -204,6 +205,7 @@ impl Review<'_> {
             Command::Suspend { .. } | Command::SetCap { .. } => None,
             // These are not acts.
             Command::Fund(_)
+            | Command::FundAll(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
             | Command::CancelEverywhere { .. }

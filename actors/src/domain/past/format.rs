@@ -82,6 +82,7 @@ formats! {
     13 MOVED_MATCHES moved_matches,
     13 SELECTION_IDS selection_ids,
     13 CHECKOUT_ENDS checkout_ends,
+    13 POOLED_FUNDING pooled_funding,
 }
 
 /// The rules of a format. One that this release does not know has those of the newest.

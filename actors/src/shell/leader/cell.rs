@@ -92,7 +92,7 @@ impl CellLeader {
     /// Admits a command and has the wallet's actor propose it.
     pub async fn wallet_command(&self, account: AccountId, command: Command) -> Result<Verdict, Failure> {
         let permit = self.admission.admit(Priority::of(&command))?;
-        self.ask_wallet(account, [(command, permit)]).remove(0).await
+        self.ask_wallet(account, command, permit).await
     }
 
     pub fn ask_market(
@@ -105,16 +105,12 @@ impl CellLeader {
         verdicts
     }
 
-    pub fn ask_wallet(
-        &self,
-        account: AccountId,
-        commands: impl IntoIterator<Item = (Command, Permit)>,
-    ) -> MostlyOne<Receiver<Verdict>> {
-        let (commands, verdicts) = commands.into_iter().map(CommandMessage::new).unzip();
+    pub fn ask_wallet(&self, account: AccountId, command: Command, permit: Permit) -> Receiver<Verdict> {
+        let (command, verdict) = CommandMessage::new((command, permit));
         // Locked until the message is sent: a mailbox with places out of order would deadlock.
         let mut arrivals = lock(&self.wallet_arrivals);
-        self.wallets.send(account, (arrivals.join(), commands));
-        verdicts
+        self.wallets.send(account, (arrivals.join(), command));
+        verdict
     }
 
     /// The longest bet delay among the in-flight orders of the call that begins with `first`.

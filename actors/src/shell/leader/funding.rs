@@ -6,13 +6,12 @@ use futures::future::join_all;
 use stakehold_raft::{CellId, NodeId, machine::Stamp, seldom};
 use tokio::task::coop::unconstrained;
 
-use super::{Leaders, MostlyOne, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_funding_of};
+use super::{Leaders, MostlyOne, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_fundings};
 use crate::{
     api::{ApiError, RequestId},
     domain::{
-        command::Priority,
         command::{Command, Verdict},
-        ordering::instruction::{Fund, OrderKey},
+        ordering::{fundings::Fundings, instruction::Fund},
     },
     shell::{
         failure::Failure,
@@ -59,43 +58,43 @@ pub async fn serve_all(
     funds: &[Fund],
     request_id: u64,
 ) -> Result<Vec<Result<(), Failure>>, Failure> {
-    let leader = &leaders.local.live(cell)?;
-    leaders.check_disk_space()?;
-    let (Some(first), Ok(permits)) = (funds.first(), leader.admission.admit_all(Priority::Funding, funds.len())) else {
-        // They queue for capacity one by one. Running out of tokio's cooperative budget would reorder them.
-        return Ok(unconstrained(join_all(funds.iter().map(|fund| serve(leaders, cell, fund, request_id)))).await);
-    };
-    let _span = Span::start("commit", cell);
-    let commands = funds.iter().map(|fund| Command::Fund(fund.clone())).zip(permits);
-    let verdicts = leader.ask_wallet(first.instruction.account(), commands);
-    let mut results = Vec::with_capacity(funds.len());
-    for (fund, verdict) in funds.iter().zip(verdicts) {
-        results.push(verdict.await.map(|verdict| log_commit(&verdict, cell, fund, request_id)));
+    let is_pooled = leaders.local.live(cell)?.replica.read(|cell| cell.rules().pooled_funding);
+    if is_pooled && let Some(all) = Fundings::new(funds.to_vec()) {
+        return Ok(vec![commit(leaders, cell, funds, Command::FundAll(all), request_id).await; funds.len()]);
     }
-    Ok(results)
+    // They queue for capacity one by one. Running out of tokio's cooperative budget would reorder them.
+    Ok(unconstrained(join_all(funds.iter().map(|fund| serve(leaders, cell, fund, request_id)))).await)
 }
 
 /// The wallet's side, for one funding.
 pub async fn serve(leaders: &Leaders, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {
+    commit(leaders, cell, std::slice::from_ref(fund), Command::Fund(fund.clone()), request_id).await
+}
+
+/// Commits the command that carries `funds`.
+async fn commit(
+    leaders: &Leaders,
+    cell: CellId,
+    funds: &[Fund],
+    command: Command,
+    request_id: u64,
+) -> Result<(), Failure> {
     let leader = &leaders.local.live(cell)?;
     leaders.check_disk_space()?;
     let permit = leader.admission.admit_funding().await.inspect_err(|_| {
-        if let Some(order) = first_funding_of(fund) {
-            lock(&leader.rejected_fundings).reject(order, leader.replica.monotonic_ms());
-        }
+        lock(&leader.rejected_fundings).reject_all(first_fundings(funds), leader.replica.monotonic_ms());
     })?;
     // The disk may have filled while the funding was queued.
     leaders.check_disk_space()?;
     let _span = Span::start("commit", cell);
-    let verdict = leader.ask_wallet(fund.instruction.account(), [(Command::Fund(fund.clone()), permit)]).remove(0);
-    verdict.await.map(|verdict| log_commit(&verdict, cell, fund, request_id))
-}
-
-fn log_commit(verdict: &Verdict, cell: CellId, fund: &Fund, request_id: u64) {
+    let verdict = leader.ask_wallet(funds[0].instruction.account(), command, permit).await?;
     assert!(matches!(verdict, Verdict::Funding), "a funding was answered with {verdict:?}");
-    let OrderKey { account, market, reference, index } = fund.instruction.key();
-    let request_id = RequestId(request_id);
-    tracing::debug!(%request_id, %cell, %account, %market, %reference, index, "fund committed");
+    for Fund { instruction, .. } in funds {
+        let (account, market, (reference, index)) =
+            (instruction.account(), instruction.market(), instruction.reference());
+        tracing::debug!(request_id = %RequestId(request_id), %cell, %account, %market, %reference, index, "fund committed");
+    }
+    Ok(())
 }
 
 struct Funding<'a> {

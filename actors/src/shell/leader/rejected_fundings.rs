@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 
 use stakehold_raft::reached;
 
-use super::admission::FUNDING_WAIT_MAX;
+use super::{MostlyOne, admission::FUNDING_WAIT_MAX};
 use crate::domain::ordering::instruction::{Fund, OrderKey};
 
 /// By then, every funding pipelined behind a rejected one has arrived and finished queueing.
 const RETENTION_MS: u64 = 2 * FUNDING_WAIT_MAX.as_millis() as u64;
 
-/// The funded order, unless this is a top-up, which is not ordered.
-pub fn first_funding_of(fund: &Fund) -> Option<OrderKey> {
-    (fund.attempt == 1).then(|| fund.instruction.key())
+/// The funded orders, without top-ups, which are not ordered.
+pub fn first_fundings(funds: &[Fund]) -> MostlyOne<OrderKey> {
+    funds.iter().filter(|fund| fund.attempt == 1).map(|fund| fund.instruction.key()).collect()
 }
 
 /// Orders whose first funding was rejected and not yet retried, with the monotonic time of the rejection in
@@ -23,10 +23,14 @@ pub struct RejectedFundings(BTreeMap<OrderKey, u64>);
 
 impl RejectedFundings {
     /// Records a rejection. Each later order of the batch is rejected on its next arrival, even if that is a retry.
-    pub fn reject(&mut self, order: OrderKey, now_ms: u64) {
+    fn reject(&mut self, order: OrderKey, now_ms: u64) {
         let last = OrderKey { index: u16::MAX, ..order.clone() };
         self.0.extract_if(order.clone()..=last, |_, _| true).for_each(drop);
         self.0.insert(order, now_ms);
+    }
+
+    pub fn reject_all(&mut self, orders: MostlyOne<OrderKey>, now_ms: u64) {
+        orders.into_iter().for_each(|order| self.reject(order, now_ms));
     }
 
     /// Whether the funding may proceed. A retry may: its market has by then let the earlier orders go first, although

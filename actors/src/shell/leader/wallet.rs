@@ -8,20 +8,16 @@ use std::{
 };
 
 use super::{
-    MostlyOne,
     actor::Entity,
     admission::Permit,
     arrival::Place,
     command::CommandMessage,
     lock,
-    rejected_fundings::{RejectedFundings, first_funding_of},
+    rejected_fundings::{RejectedFundings, first_fundings},
     reply::Accepted,
 };
 use crate::{
-    domain::{
-        command::{Command, Verdict},
-        ordering::instruction::Fund,
-    },
+    domain::command::{Command, Verdict},
     shell::{
         failure::{BUSY, Failure},
         replica::{CellReplica, Proposal},
@@ -32,7 +28,7 @@ pub struct WalletActor {
     replica: Arc<CellReplica>,
     rejected_fundings: Arc<Mutex<RejectedFundings>>,
     /// Commands that wait for another wallet to propose an earlier one.
-    queued: VecDeque<(Place, MostlyOne<CommandMessage>)>,
+    queued: VecDeque<(Place, CommandMessage)>,
     /// In arrival order, which is also the order of the log and of the verdicts.
     pending: VecDeque<PendingProposal>,
 }
@@ -44,7 +40,7 @@ struct PendingProposal {
 }
 
 impl Entity for WalletActor {
-    type Message = (Place, MostlyOne<CommandMessage>);
+    type Message = (Place, CommandMessage);
     const KIND: &'static str = "wallet";
 
     fn handle(&mut self, message: Self::Message) {
@@ -52,8 +48,8 @@ impl Entity for WalletActor {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while let Some((place, commands)) = self.queued.pop_front_if(|(place, _)| place.poll_turn(cx).is_ready()) {
-            commands.into_iter().for_each(|command| self.propose(command));
+        while let Some((place, command)) = self.queued.pop_front_if(|(place, _)| place.poll_turn(cx).is_ready()) {
+            self.propose(command);
             drop(place);
         }
         while let Some(oldest) = self.pending.front_mut() {
@@ -72,11 +68,7 @@ impl WalletActor {
 
     fn propose(&mut self, CommandMessage { command, permit, reply }: CommandMessage) {
         let reply = reply.accept();
-        let proposal = match command {
-            Command::Fund(fund) => self.enqueue_funding(fund),
-            command => self.replica.enqueue(command),
-        };
-        match proposal {
+        match self.enqueue(command) {
             Ok(proposal) => {
                 self.pending.push_back(PendingProposal { proposal, reply, _permit: permit });
                 tracing::debug!(cell = %self.replica.id, pending = self.pending.len(), "wallet command proposed");
@@ -85,13 +77,13 @@ impl WalletActor {
         }
     }
 
-    /// Enqueues a funding, unless it would overtake a rejected funding of its batch.
-    fn enqueue_funding(&self, fund: Fund) -> Result<Proposal, Failure> {
-        let Some(order) = first_funding_of(&fund) else { return self.replica.enqueue(Command::Fund(fund)) };
-        let is_admitted = lock(&self.rejected_fundings).admit(&order);
-        let proposal = if is_admitted { self.replica.enqueue(Command::Fund(fund)) } else { Err(BUSY.into()) };
+    /// Enqueues a command, unless it would overtake a rejected funding of its batch.
+    fn enqueue(&self, command: Command) -> Result<Proposal, Failure> {
+        let (orders, mut rejected) = (first_fundings(command.fundings()), lock(&self.rejected_fundings));
+        let is_admitted = orders.iter().all(|order| rejected.admit(order));
+        let proposal = if is_admitted { self.replica.enqueue(command) } else { Err(BUSY.into()) };
         if proposal.as_ref().is_err_and(|failure| *failure == BUSY.into()) {
-            lock(&self.rejected_fundings).reject(order, self.replica.monotonic_ms());
+            rejected.reject_all(orders, self.replica.monotonic_ms());
         }
         proposal
     }

@@ -209,7 +209,10 @@ async fn a_rotation_survives_twenty_kills_and_frees_the_old_key() {
     // Statements must reach the archive.
     for call in (0..).take_while(|_| !has_volume()) {
         assert!(call < 1_000, "no volume is archived");
-        api.ok("POST", &format!("/v1/markets/{market}/orders"), orders(ADA + call % 2, u64::MAX - call, 100)).await;
+        let mut body = orders(ADA + call % 2, u64::MAX - call, 100);
+        // The wallet cannot pay for the last order, so each of the others gets a line of its own.
+        body["orders"][99]["size"] = 2_000_000_000.into();
+        api.ok("POST", &format!("/v1/markets/{market}/orders"), body).await;
     }
     let statements = [statement(&api, ADA).await, statement(&api, ADA + 1).await];
     assert!(statements[0].len() > 1_000);

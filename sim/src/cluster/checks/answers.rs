@@ -83,7 +83,7 @@ impl Answers {
     pub fn hear(&mut self, entry: &Entry<'_>, books: &Books) {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
-            if matches!(command, Command::Execute { .. } | Command::Fund(_)) {
+            if matches!(command, Command::Execute { .. } | Command::Fund(_) | Command::FundAll(_)) {
                 continue;
             }
             let filed = self.filed.hear(command, verdict, books.cell(entry.cell));

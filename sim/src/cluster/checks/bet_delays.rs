@@ -63,7 +63,10 @@ fn bet_delay_ms(market: &Market) -> u64 {
 
 /// Not if it has nothing but orders, and nobody's heartbeat has run out by it.
 fn may_cancel_all(entry: &Entry<'_>) -> bool {
-    !entry.items.iter().all(|item| matches!(item, Item::Command(Command::Execute { .. } | Command::Fund(_))))
+    !entry
+        .items
+        .iter()
+        .all(|item| matches!(item, Item::Command(Command::Execute { .. } | Command::Fund(_) | Command::FundAll(_))))
         || entry.effects.iter().any(|effect| matches!(effect, Effect::HeartbeatExpired { .. }))
 }
 

@@ -116,9 +116,14 @@ impl Calls {
         self.note_causes(entry, books.cell(entry.cell), now_us);
         accepted?;
         entry.items.iter().try_for_each(|item| match item {
-            Item::Command(
-                Command::Execute { instruction, admission } | Command::Fund(Fund { instruction, admission, .. }),
-            ) => self.admitted(&instruction.key(), admission, books),
+            Item::Command(Command::Execute { instruction, admission }) => {
+                self.admitted(&instruction.key(), admission, books)
+            }
+            Item::Command(command) => {
+                command.fundings().iter().try_for_each(|Fund { instruction, admission, .. }| {
+                    self.admitted(&instruction.key(), admission, books)
+                })
+            }
             _ => Ok(()),
         })
     }

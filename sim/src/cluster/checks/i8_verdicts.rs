@@ -97,9 +97,11 @@ impl Verdicts {
 
     fn heard(&mut self, command: &Command, verdict: &Verdict) {
         match (command, verdict) {
-            (Command::Execute { instruction, .. }, Verdict::NeedsFunds(_))
-            | (Command::Fund(Fund { instruction, .. }), Verdict::Busy) => {
+            (Command::Execute { instruction, .. }, Verdict::NeedsFunds(_)) => {
                 self.held_up.insert(instruction.key());
+            }
+            (_, Verdict::Busy) => {
+                self.held_up.extend(command.fundings().iter().map(|Fund { instruction, .. }| instruction.key()))
             }
             (_, Verdict::Wallet(receipt)) => {
                 let key = (receipt.account, receipt.reference.clone());

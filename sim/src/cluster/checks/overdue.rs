@@ -62,7 +62,10 @@ impl Overdue {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
             // That a result is final, nodes say themselves, too.
-            let without = matches!(command, Command::Execute { .. } | Command::Fund(_) | Command::Finalise { .. });
+            let without = matches!(
+                command,
+                Command::Execute { .. } | Command::Fund(_) | Command::FundAll(_) | Command::Finalise { .. }
+            );
             if *verdict == Verdict::Busy || without || sportsbook::priced(command).is_some() {
                 continue;
             }

@@ -76,7 +76,7 @@ impl Promises {
                 _ if let Some((_, approval)) = facts.approved.iter().find(|(item, _)| *item == number) => {
                     Deed { command: &approval.command, actor: Some(approval.proposer), approver: approval.decider }
                 }
-                _ if matches!(command, Command::Execute { .. } | Command::Fund(_)) => continue,
+                _ if matches!(command, Command::Execute { .. } | Command::Fund(_) | Command::FundAll(_)) => continue,
                 Verdict::Refused(_)
                 | Verdict::Busy
                 | Verdict::Forbidden

@@ -140,7 +140,9 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::RenewHeartbeat { account, .. }
         | Command::Protect { account, .. }
         | Command::CancelEverywhere { account } => Some(cells.cell_of(kind::ACCOUNT, account.0)),
-        Command::Fund(Fund { instruction, .. }) => Some(cells.cell_of(kind::ACCOUNT, instruction.account().0)),
+        Command::Fund(_) | Command::FundAll(_) => {
+            Some(cells.cell_of(kind::ACCOUNT, command.fundings()[0].instruction.account().0))
+        }
         Command::CreateMarket { definition, .. }
         | Command::CreateMarketWith { definition, .. }
         | Command::CreateFirmMarket { definition, .. } => Some(cells.cell_of(kind::EVENT, definition.event.0)),
@@ -534,8 +536,11 @@ impl Asked {
             if themselves {
                 continue;
             }
-            self.one(command, verdict, entry, books.cells, now_us)?;
-            self.no_room(command, full)?;
+            let parts: Vec<Command> = command.fundings().iter().cloned().map(Command::Fund).collect();
+            for command in if parts.is_empty() { std::slice::from_ref(command) } else { &parts } {
+                self.one(command, verdict, entry, books.cells, now_us)?;
+                self.no_room(command, full)?;
+            }
         }
         let noting = |item: &Item<Command>| match item {
             Item::Command(Command::Raise { format }) => *format >= format::ORDERS_ARE_FILED,

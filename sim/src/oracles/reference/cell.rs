@@ -76,6 +76,8 @@ pub(super) const SAFEGUARDS: u16 = 12;
 pub(super) const KNOWN_OUTCOMES: u16 = 13;
 /// From this format on results can rest, a match's prices are consistent, corrections are exact, and only a decided stake plays.
 pub(super) const MONEY_SAFEGUARDS: u16 = 13;
+/// From this format on a wallet pays for the orders of a call as one.
+pub(super) const PAID_AS_ONE: u16 = 13;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -137,6 +139,8 @@ pub struct Cell {
     pub(super) cells: Cells,
     pub stamp: Stamp,
     pub(super) format: u16,
+    /// What the orders of the call that is being decided have released so far.
+    pub(super) released: Option<((MarketId, AccountId), i64)>,
     /// How often everything of an account was cancelled, in all markets.
     pub(super) cancels: BTreeMap<AccountId, u64>,
     pub wallets: BTreeMap<AccountId, Wallet>,
@@ -196,6 +200,7 @@ impl Cell {
             cells,
             stamp: 0,
             format: 1,
+            released: None,
             cancels: BTreeMap::new(),
             wallets: BTreeMap::new(),
             payments: vec![],
@@ -373,7 +378,8 @@ impl Cell {
             | Command::Settle { reference, .. }
             | Command::Resettle { reference, .. } => self.once(command, None, reference),
             Command::Payment(command) => self.payment(command),
-            Command::Fund(fund) => self.fund(fund, busy),
+            Command::Fund(fund) => self.fund(fund, busy, None),
+            Command::FundAll(funds) => self.fund_all(funds, busy),
             Command::Heartbeat { account, timeout_ms } => self.heartbeat(*account, *timeout_ms),
             Command::CancelEverywhere { account } => {
                 self.wallet(*account)?;
@@ -811,6 +817,14 @@ impl Cell {
     }
 
     pub(super) fn credit(&mut self, market: MarketId, account: AccountId, amount: i64, kind: CreditKind, left: i64) {
+        if let Some((of, released)) = &mut self.released
+            && *of == (market, account)
+            && kind == CreditKind::Release
+            && left == amount
+        {
+            *released += amount;
+            return;
+        }
         let to = self.wallet_cell(account);
         if to == self.id {
             self.credited(market, account, amount, kind, left);

@@ -18,7 +18,7 @@ use stakehold_raft::{CellId, machine::Stamp};
 use super::{
     cell::{
         ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, KNOWN_OUTCOMES,
-        Outcome, STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
+        Outcome, PAID_AS_ONE, STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
     },
     each_once,
     lifecycle::Moves,
@@ -38,6 +38,7 @@ impl Cell {
         match message {
             Message::Funded(funded) => self.arrive(funded, None),
             Message::Unpaid { funded, means } => self.arrive(funded, Some(means.0)),
+            Message::FundedAll { .. } => unreachable!("it is taken in one by one"),
             Message::Credits { market, lines } => {
                 for line in lines {
                     self.credited(*market, line.account, line.amount.0, line.kind, line.left_market.0);
@@ -71,7 +72,37 @@ impl Cell {
         }
     }
 
-    pub(super) fn fund(&mut self, fund: &Fund, busy: bool) -> Result<Verdict, Refusal> {
+    /// One line of the statement pays for all. If the wallet cannot pay the sum, each order asks for itself.
+    pub(super) fn fund_all(&mut self, funds: &[Fund], busy: bool) -> Result<Verdict, Refusal> {
+        if self.format < PAID_AS_ONE {
+            return Err(Refusal::WrongState);
+        }
+        let sum = funds.iter().map(|fund| fund.amount.0).sum();
+        let has_market = funds[0].instruction.market().cell().is_some_and(|cell| cell < self.cells.count());
+        let is_paid = !busy && has_market && self.take(&funds[0], sum).is_ok();
+        let mut verdict = Verdict::Funding;
+        for (fund, later) in funds.iter().zip((0..funds.len()).rev()) {
+            verdict = self.fund(fund, busy, is_paid.then_some(later))?;
+            self.report_paid_debts();
+        }
+        Ok(verdict)
+    }
+
+    fn take(&mut self, fund: &Fund, amount: i64) -> Result<(), Refusal> {
+        let (stamp, market) = (self.stamp, fund.instruction.market());
+        if stamp > fund.admission.good_until {
+            return Err(Refusal::Expired);
+        }
+        if amount != 0 {
+            let wallet = self.wallet(fund.instruction.account())?;
+            wallet.take_for(market, amount)?;
+            wallet.note(stamp, "fund", amount, Some(market), None);
+        }
+        Ok(())
+    }
+
+    /// `later` counts the orders behind it, if all have been paid as one.
+    pub(super) fn fund(&mut self, fund: &Fund, busy: bool, later: Option<usize>) -> Result<Verdict, Refusal> {
         let Fund { instruction, admission, attempt, amount } = fund;
         let (account, market) = (instruction.account(), instruction.market());
         if self.wallet_cell(account) != self.id {
@@ -85,18 +116,8 @@ impl Cell {
         if busy {
             return Ok(Verdict::Busy);
         }
-        let taken = if self.stamp > admission.good_until {
-            Err(Refusal::Expired)
-        } else if amount.0 == 0 {
-            Ok(())
-        } else {
-            let stamp = self.stamp;
-            self.wallet(account).and_then(|wallet| {
-                wallet.take_for(market, amount.0)?;
-                wallet.note(stamp, "fund", amount.0, Some(market), None);
-                Ok(())
-            })
-        };
+        let taken = if later.is_some() { Ok(()) } else { self.take(fund, amount.0) };
+
         let funded = Funded {
             instruction: instruction.clone(),
             admission: *admission,
@@ -109,10 +130,10 @@ impl Cell {
             (Some(wallet), Err(refusal)) if self.format >= WALLET_TELLS_ITS_MEANS => wallet.means(market, refusal),
             _ => None,
         };
-        if to == self.id {
-            self.arrive(&funded, means);
-        } else {
-            self.sent.push((to, Sent::Funded(funded, means)));
+        match later {
+            _ if to != self.id => self.sent.push((to, Sent::Funded(funded, means))),
+            Some(later) => self.arrive_with_others(&funded, later),
+            None => self.arrive(&funded, means),
         }
         Ok(Verdict::Funding)
     }
@@ -204,6 +225,16 @@ impl Cell {
         outcome.map(Verdict::Accepted)
     }
 
+    /// What the orders of a call release goes back after the last of them.
+    pub fn arrive_with_others(&mut self, funded: &Funded, later: usize) {
+        self.released.get_or_insert(((funded.instruction.market(), funded.instruction.account()), 0));
+        self.arrive(funded, None);
+        self.report_paid_debts();
+        if let Some(((market, account), released @ 1..)) = self.released.take_if(|_| later == 0) {
+            self.credit(market, account, released, CreditKind::Release, released);
+        }
+    }
+
     pub(super) fn arrive(&mut self, funded: &Funded, means: Option<i64>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market, key) = (instruction.account(), instruction.market(), instruction.key());
@@ -241,6 +272,15 @@ impl Cell {
             && matches!(refusal, Some(Refusal::InsufficientFunds | Refusal::AccountCap));
         let mut refusal = if again { &None } else { refusal };
         let mut tried = self.attempt(instruction, admission, money);
+        if let (Err(No::Short(short)), Some((_, released))) = (&tried, self.released)
+            && released >= *short
+        {
+            let short = *short;
+            if let Ok(taken) = self.attempt(instruction, admission, money + short) {
+                self.released = self.released.map(|(of, released)| (of, released - short));
+                tried = Ok(taken);
+            }
+        }
         // The account has enough, though not in its wallet: all goes back, and all is asked for again.
         if let Err(No::Short(short)) = tried
             && means.is_some_and(|means| self.markets[&market].margin(account) + money + short <= means)

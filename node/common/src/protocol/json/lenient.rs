@@ -290,7 +290,7 @@ mod tests {
 
     #[test]
     fn whole_numbers_are_converted_exactly() {
-        let read = |text| Lenient(serde_json::from_str(text).unwrap(), Native).integer::<i64>().ok();
+        let read = |text| Lenient(text, Native).integer::<i64>().ok();
         for text in ["350", "350.0", "3.5e2", "3.50E+2", "35000e-2", "0.035e4"] {
             assert_eq!(read(text), Some(350), "{text}");
         }
