@@ -25,8 +25,8 @@ mod log;
 mod members;
 mod network;
 mod offspring;
-#[cfg(feature = "simulation")]
 mod queue;
+#[cfg(feature = "simulation")]
 mod report;
 mod runtime;
 mod shipping;
