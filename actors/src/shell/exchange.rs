@@ -326,9 +326,9 @@ impl Exchange {
                 let view = Box::pin(leader::direct::serve(&self.leaders, &**command)).await?;
                 Ok(PeerResponse::Response(Response::Payment(Box::new(view))))
             }
-            R::Log { cell, must_lead, ref request } => {
-                Box::pin(self.ledger_log().serve(cell, must_lead, request)).await.map(PeerResponse::Log)
-            }
+            R::Log { cell, must_lead, ref request } => Box::pin(self.ledger_log().serve(cell, must_lead, request))
+                .await
+                .map(|answer| PeerResponse::Log(answer.into())),
             R::Traced { parent, ref request } => self.serve_traced(parent, request).await,
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
             R::KeyUsage => Ok(PeerResponse::KeyUsage(self.key_usage())),

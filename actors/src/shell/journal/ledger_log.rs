@@ -2,6 +2,7 @@
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
+use bytes::Bytes;
 use stakehold_raft::{
     CellId, Machine as _, NodeId,
     journal::{Page, Position},
@@ -80,15 +81,16 @@ impl LogAccess<'_> {
     /// `Unavailable` if no leader answers in time, or `Invalid` if the leader's release has no log.
     pub async fn ask_leader(self, cell: CellId, request: Vec<u8>) -> Result<Vec<u8>, ApiError> {
         let router = &self.0.router;
-        let operation = AskLeader { access: self, cell, request, deadline: router.now_ms() + TIMEOUT_MS };
+        let operation =
+            AskLeader { access: self, cell, request: request.into(), deadline: router.now_ms() + TIMEOUT_MS };
         retry::at_leader(router, cell, operation).await.map_err(Failure::into_api)
     }
 
     /// Sends a request to another node's handler. `None` if that does not answer.
     pub async fn ask_peer(self, node: NodeId, cell: CellId, request: Vec<u8>) -> Option<Vec<u8>> {
-        let (router, request) = (&self.0.router, PeerRequest::Log { cell, must_lead: false, request });
+        let (router, request) = (&self.0.router, PeerRequest::Log { cell, must_lead: false, request: request.into() });
         match router.request(node, &request, router.now_ms() + TIMEOUT_MS).await {
-            Ok(PeerResponse::Log(response)) => Some(response),
+            Ok(PeerResponse::Log(response)) => Some(response.into()),
             _ => None,
         }
     }
@@ -121,7 +123,7 @@ impl std::fmt::Debug for LogAccess<'_> {
 struct AskLeader<'a> {
     access: LogAccess<'a>,
     cell: CellId,
-    request: Vec<u8>,
+    request: Bytes,
     deadline: u64,
 }
 
@@ -136,7 +138,7 @@ impl Operation for AskLeader<'_> {
         }
         let request = PeerRequest::Log { cell, must_lead: true, request: self.request.clone() };
         match router.while_leading(cell, leader, pin!(router.request(leader, &request, deadline))).await? {
-            PeerResponse::Log(response) => Ok(response),
+            PeerResponse::Log(response) => Ok(response.into()),
             _ => Err(Failure::UNAVAILABLE),
         }
     }

@@ -1,5 +1,6 @@
 //! Requests and responses between nodes. They are postcard and cross releases during an upgrade: append variants only.
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, journal::Page, machine::Stamp, meta::MetaCommand, plain, seal::KeyUsage};
 
@@ -52,7 +53,7 @@ pub enum PeerRequest {
     /// From format 11 on: the fundings of one call, in order.
     FundAll { cell: CellId, funds: Vec<Fund>, request_id: u64 },
     /// Another request, encoded, that is part of a traced call.
-    Traced { parent: SpanContext, request: Vec<u8> },
+    Traced { parent: SpanContext, request: Bytes },
     /// The node's files, counted by encryption key.
     KeyUsage,
     /// An administrative call, to be recorded with its principal and this reason.
@@ -60,7 +61,7 @@ pub enum PeerRequest {
     /// For the leader of the request's cell.
     Admin(AdminRequest),
     /// For the node's [`LogHandler`](crate::api::ledger_log::LogHandler).
-    Log { cell: CellId, must_lead: bool, request: Vec<u8> },
+    Log { cell: CellId, must_lead: bool, request: Bytes },
     /// For the leader of the account's cell.
     Ticket(Box<TicketCommand>),
     /// From a node's payment driver, for the leader of the account's cell.
@@ -90,7 +91,7 @@ pub enum PeerResponse {
     Fundings(Vec<Result<(), Failure>>),
     KeyUsage(KeyUsage),
     Admin(AdminOutcome),
-    Log(Vec<u8>),
+    Log(Bytes),
     /// From format 12 on: the response to a call that spent these milliseconds in a bet delay.
     Delayed(u64, Box<Self>),
 }
@@ -158,7 +159,9 @@ pub fn encode<T: Serialize>(message: &T, frame: &mut Vec<u8>) {
 /// As [`encode`], inside a [`PeerRequest::Traced`] if there is a parent span.
 pub fn encode_traced(request: &PeerRequest, parent: Option<SpanContext>, frame: &mut Vec<u8>) {
     match parent {
-        Some(parent) => encode(&PeerRequest::Traced { parent, request: plain::write(request, Vec::new()) }, frame),
+        Some(parent) => {
+            encode(&PeerRequest::Traced { parent, request: plain::write(request, Vec::new()).into() }, frame)
+        }
         None => encode(request, frame),
     }
 }

@@ -117,13 +117,13 @@ fn request_encoding_is_stable() {
             "stats": PeerRequest::Stats { .. } => PeerRequest::Stats { from: 1, to: 2 },
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::Read(LoginQuery::View(Holder::Account(AccountId(7))))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
-            "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
+            "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4].into() },
             "ticket": PeerRequest::Ticket(_) => PeerRequest::Ticket(Box::new(TicketCommand(TicketStep::Hold, ticket()))),
             "payment": PeerRequest::Payment(_) => PeerRequest::Payment(Box::new(PaymentCommand::Send(PaymentId { account: AccountId(7), random: 9 }))),
             "key usage": PeerRequest::KeyUsage => PeerRequest::KeyUsage,
             "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
             "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),
-            "log": PeerRequest::Log { .. } => PeerRequest::Log { cell: CELL, must_lead: true, request: vec![4] },
+            "log": PeerRequest::Log { .. } => PeerRequest::Log { cell: CELL, must_lead: true, request: vec![4].into() },
         });
     });
 }
@@ -165,7 +165,7 @@ fn response_encoding_is_stable() {
             "fundings": PeerResponse::Fundings(_) => PeerResponse::Fundings(vec![Ok(()), Err(Failure::WalletDown)]),
             "key usage": PeerResponse::KeyUsage(_) => PeerResponse::KeyUsage(key_usage()),
             "admin": PeerResponse::Admin(_) => PeerResponse::Admin(AdminOutcome::Done),
-            "log": PeerResponse::Log(_) => PeerResponse::Log(vec![4]),
+            "log": PeerResponse::Log(_) => PeerResponse::Log(vec![4].into()),
             "delayed": PeerResponse::Delayed(..) => PeerResponse::after_delay((PeerResponse::Funding, 5_000)),
         });
         variants!(lines, Failure {

@@ -33,7 +33,7 @@ use stakehold_actors::{
     shell::Exchange,
 };
 use stakehold_raft::{CellId, Cells, plain, seam::Clock};
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 
 use self::link::Link;
 pub(super) use self::settings::Settings;
@@ -76,13 +76,8 @@ struct Counts {
 /// Starts the thread. It ends when the front ends stop, or with the current runtime.
 pub(super) fn start(settings: Settings, exchange: &Arc<Exchange>, cells: Cells, api: &Api) -> io::Result<()> {
     let ((jobs, queue), counts, stop) = (mpsc::channel(QUEUED_MAX), Arc::<Counts>::default(), api.stop.child_token());
-    let shared = worker::Shared {
-        settings,
-        link: Link::new(exchange),
-        clock: api.clock.clone(),
-        counts: counts.clone(),
-        poll_now: Notify::new(),
-    };
+    let shared =
+        worker::Shared { settings, link: Link::new(exchange), clock: api.clock.clone(), counts: counts.clone() };
     worker::spawn(shared, cells, queue, stop.clone())?;
     let guard = stop.clone().drop_guard();
     tokio::spawn(async move {

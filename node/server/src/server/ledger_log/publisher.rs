@@ -24,7 +24,7 @@ use super::{
     PeerRequest,
     replica::Replica,
     witnesses::Response,
-    worker::{Shared, WAIT_MAX, wait_for},
+    worker::{Shared, WAIT_MAX, WAIT_POLL},
 };
 use crate::protocol::log::{
     checkpoint::Checkpoint,
@@ -289,8 +289,14 @@ fn may_sign(view: &LogReplica, epoch: u32) -> bool {
 
 async fn root_at(replica: &Replica, size: u64) -> Option<Hash> {
     replica.wake();
-    replica.shared.poll_now.notify_one();
-    wait_for(|| (replica.end().sequence >= size).then_some(())).await?;
+    let built = async {
+        replica.catch_up(size).await;
+        while replica.end().sequence < size {
+            sleep(WAIT_POLL).await;
+            replica.catch_up(size).await;
+        }
+    };
+    timeout(WAIT_MAX, built).await.ok()?;
     replica.with_prefix(size, None, |tree| tree.root()).await.ok()
 }
 

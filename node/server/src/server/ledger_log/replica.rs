@@ -125,9 +125,9 @@ impl Replica {
         self.tree().whole_tiles()
     }
 
-    /// Adds the records up to `end`. A failure leaves the rest for the next call.
-    pub async fn catch_up(&self, end: Position) {
-        while self.end().sequence < end.sequence {
+    /// Adds records until the tree has `size` leaves. A failure leaves the rest for the next call.
+    pub async fn catch_up(&self, size: u64) {
+        while self.end().sequence < size {
             let Ok(page) = self.page(self.end()).await else { break };
             if page.after == self.end() && self.add(&page).is_err() {
                 break;

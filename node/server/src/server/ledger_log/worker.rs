@@ -15,9 +15,9 @@ use futures::{StreamExt as _, stream};
 use stakehold_actors::{api::ledger_log::LogReplica, domain::ledger::log::SaltSecret};
 use stakehold_raft::{CellId, Cells, plain, seam::Clock};
 use tokio::{
-    sync::{Notify, mpsc},
+    sync::mpsc,
     task::{JoinHandle, LocalSet, spawn_local},
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -33,7 +33,7 @@ use crate::{protocol::log::keys::random_bytes, sys::world::SystemEntropy};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The longest wait for a tree or a checkpoint, and the pause between its checks.
 pub(super) const WAIT_MAX: Duration = Duration::from_secs(3);
-const WAIT_POLL: Duration = Duration::from_millis(20);
+pub(super) const WAIT_POLL: Duration = Duration::from_millis(20);
 
 /// What all tasks of the thread use.
 pub(super) struct Shared {
@@ -41,8 +41,6 @@ pub(super) struct Shared {
     pub link: Link,
     pub clock: Arc<dyn Clock>,
     pub counts: Arc<Counts>,
-    /// Ends the pause between polls.
-    pub poll_now: Notify,
 }
 
 pub(super) struct Worker {
@@ -134,7 +132,7 @@ impl Worker {
                 tracing::warn!("`journal_keep_days` has no effect on a cell whose ledger log is open");
                 has_warned = true;
             }
-            let _ = timeout(POLL_INTERVAL, shared.poll_now.notified()).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -150,7 +148,7 @@ impl Worker {
             && log.catching_up.as_ref().is_none_or(|task| task.0.is_finished())
         {
             let replica = log.replica.clone();
-            log.catching_up = Some(Task(spawn_local(async move { replica.catch_up(end).await })));
+            log.catching_up = Some(Task(spawn_local(async move { replica.catch_up(end.sequence).await })));
         }
         log.publisher.take_if(|(publisher, _)| !view.leads || publisher.epoch != view.log.epoch);
         if view.leads && log.publisher.is_none() {

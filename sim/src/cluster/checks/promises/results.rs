@@ -66,6 +66,8 @@ impl Results {
         let market = |id| cell.market(id).expect("the command has found it");
         let mut results = Vec::new();
         match command {
+            // The result that rests is given again, which changes nothing.
+            Command::Settle { market: id, result, .. } if self.of(*id) == Some(&given(market(*id), result)) => {}
             Command::Settle { market: id, result, .. } | Command::Resettle { market: id, result, .. } => {
                 self.ruled.remove(id);
                 results.push((*id, given(market(*id), result)));
@@ -83,6 +85,8 @@ impl Results {
                             let rule = rule.filter(|_| self.created.insert(id));
                             self.ruled.extend(rule.map(|rule| (id, (call.event, rule.clone()))));
                         }
+                        // Where the score has voided the market, that stays the score's result.
+                        MatchAction::Void { .. } if self.of(id) == Some(&given(market(id), &MarketResult::Void)) => {}
                         // It passes over a result that has paid, and only the cell knows when the rest ended.
                         MatchAction::Void { .. } if self.ruled.contains_key(&id) => {
                             let pending = cell.pending_result(id).map(|pending| pending.result);
