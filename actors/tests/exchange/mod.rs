@@ -282,6 +282,27 @@ async fn one_reference_has_one_effect_and_one_answer_through_every_node() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_longer_batch_under_a_used_reference_places_nothing() {
+    let cluster = Cluster::start(4).await;
+    let (account, market) = (account(&cluster, 21, 5_000).await, market(&cluster, 8).await);
+    let call = async |text: &str, sizes: &[i64]| {
+        let orders = sizes.iter().map(|size| order(2, Side::Back, 400, *size)).collect();
+        let request = Request::Place { account, market, reference: reference(text), orders };
+        let Ok(Response::Placed { reports, .. }) = cluster.call(1, request).await else { panic!("placed") };
+        reports.into_iter().map(|report| report.outcome.err()).collect::<Vec<_>>()
+    };
+    let reused = Some(Refusal::ReferenceReused);
+
+    assert_eq!(call("stored", &[300, 400]).await, [None, None]);
+    assert_eq!(call("stored", &[301, 400, 500]).await, [reused, None, reused]);
+    assert_eq!(call("stored", &[300, 401, 500]).await, [None, reused, reused]);
+
+    let (first, second) = tokio::join!(biased; call("in-flight", &[200]), call("in-flight", &[201, 500]));
+    assert_eq!((first, second), (vec![None], vec![reused, reused]));
+    assert_eq!(wallet(&cluster, account).await.available, Minor(4_100));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_cancel_gives_the_money_back_before_it_answers() {
     let cluster = Cluster::start(4).await;
     let bettor = account(&cluster, 31, 5_000).await;

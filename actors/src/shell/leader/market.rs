@@ -24,12 +24,7 @@ use super::{
 };
 use crate::{
     api::WhichOrder,
-    domain::{
-        base::Needed,
-        command::Command,
-        ordering::instruction::{Instruction, OrderKey},
-        types::{Refusal, content::ANY_CONTENT},
-    },
+    domain::{command::Command, ordering::instruction::OrderKey, types::content::ANY_CONTENT},
     shell::{replica::CellReplica, trace::Span},
 };
 
@@ -148,23 +143,14 @@ impl MarketActor {
             // Deposed while the message was in the mailbox. The dropped reply sends the caller to the new leader.
             return;
         }
-        let Some(first) = orders.first().map(|order| &order.instruction).filter(|first| !self.reuses_reference(first))
-        else {
-            return drop(reply.accept().send(Ok(orders.iter().map(|_| Ok(Err(Refusal::ReferenceReused))).collect())));
+        let Some(first) = orders.first().map(|order| &order.instruction) else {
+            return drop(reply.accept().send(Ok(MostlyOne::new())));
         };
         taken_in!(context.request_id);
         let terms = self.replica.read(|cell| Terms::new(cell, context, first));
         orders.iter_mut().for_each(|order| order.span = context.span.child("order", self.replica.id));
         self.calls.insert(terms, orders, reply.accept()).mark(&mut self.changed);
         self.leaders = Some(leaders);
-    }
-
-    /// Whether another call has the reference of these replacements. They are then refused together, because those
-    /// beyond the other call's length would find their keys free.
-    fn reuses_reference(&self, first: &Instruction) -> bool {
-        matches!(first, Instruction::ReplaceAt(_))
-            && (self.calls.instruction(&first.key()).is_some_and(|other| other != first)
-                || self.replica.read(|cell| cell.needed(first)) == Needed::Verdict(Err(Refusal::ReferenceReused)))
     }
 
     fn advance(&mut self, id: &CallId, now: Instant) {

@@ -57,6 +57,8 @@ pub struct Pass<'a> {
     earlier: Progress,
     /// Whether one of them is retrying.
     is_blocked: bool,
+    /// Whether one of them has met another call's content under the reference.
+    is_reused: bool,
     /// The fundings that go out next, and the span of the first.
     funds: MostlyOne<Fund>,
     funding_span: Span,
@@ -74,7 +76,7 @@ impl<'a> Pass<'a> {
     ) -> Option<Instant> {
         let OrderCall { id, terms, orders, .. } = call;
         let (is_batch, earlier) = (orders.len() > 1, Progress::Ordered);
-        let (index, is_blocked, funds, funding_span) = Default::default();
+        let (index, is_blocked, is_reused, funds, funding_span) = Default::default();
         let mut pass = Self {
             leaders,
             replica,
@@ -87,6 +89,7 @@ impl<'a> Pass<'a> {
             index,
             earlier,
             is_blocked,
+            is_reused,
             funds,
             funding_span,
         };
@@ -98,6 +101,7 @@ impl<'a> Pass<'a> {
             }
             pass.earlier = pass.earlier.min(order.progress);
             pass.is_blocked |= order.is_retrying;
+            pass.is_reused |= matches!(order.stage, Stage::Done(Ok(Err(Refusal::ReferenceReused))));
             pass.index += 1;
         }
         pass.send_fundings();
@@ -239,6 +243,8 @@ impl<'a> Pass<'a> {
             (Needed::Delayed(due), _) => Stage::Decided(Decision::Delayed(due)),
             // An order that already holds money is not rejected with its batch.
             (Needed::More { short, attempt }, _) => Stage::Decided(Decision::Pending { short, attempt }),
+            // Its own key is free only because the other call was shorter.
+            (Needed::Funds(_), _) if self.is_reused => return self.finish(order, Ok(Err(Refusal::ReferenceReused))),
             (Needed::Funds(_), Some(failure)) => Stage::Failed(failure.clone()),
             (Needed::Funds(Minor::ZERO), None) if !via_wallet => return self.execute(order),
             (Needed::Funds(amount), None) => Stage::Unfunded { amount, attempt: 1 },
