@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 70] = [
+const PLANS: &[&str] = &[
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -57,6 +57,7 @@ const PLANS: [&str; 70] = [
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
     include_str!("../../corpus/move-promotes-no-replica-of-an-earlier-stay.plan"),
+    include_str!("../../corpus/move-waits-for-the-last-copies-of-volumes.plan"),
     include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
     include_str!("../../corpus/no-order-passes-one-that-tries-again.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),

@@ -325,7 +325,7 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A message that a delivery within a group causes is not delivered in the same entry." },
     Exhibit { name: "group.deadlines_of_one_cell", layer: "apply", level: Cluster, oracle: "L1", also: &[], needs: &[SharedGroups, Settlements, Calm],
         what: "A group's leader sets its alarm only for the deadlines of the first cell." },
-    Exhibit { name: "move.promoted_without_volumes", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Elastic],
+    Exhibit { name: "move.promoted_without_volumes", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "A learner is promoted before it has the archive volumes, and the last copies are deleted." },
     Exhibit { name: "move.deleted_before_the_report", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Elastic],
         what: "A node deletes its replica as soon as a move away from it begins." },
