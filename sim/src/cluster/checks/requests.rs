@@ -477,7 +477,8 @@ impl Asked {
     }
 
     /// That a reference is another order's is told only where another order was asked for under it: whoever asks again
-    /// for the same one has the same answer, also while that is still to come.
+    /// for the same one has the same answer, also while that is still to come. A batch's later orders may be refused with
+    /// the first that differs.
     ///
     /// # Errors
     /// I4 when nobody else has used the reference.
@@ -488,7 +489,7 @@ impl Asked {
             Err(ApiError::Refused(refusal)) => Err(*refusal) == taken,
             _ => false,
         };
-        for (_, order) in instructions_of(request).iter().enumerate().filter(|(nth, _)| told(*nth)) {
+        if let Some((_, order)) = instructions_of(request).iter().enumerate().find(|(nth, _)| told(*nth)) {
             let (key, content) = (order.key(), order.content());
             let mut asked = self.orders.get(&key).into_iter().flat_map(|order| &order.wishes);
             if asked.all(|wish| wish.content == content) {
