@@ -382,7 +382,7 @@ async fn a_failed_fsync_stops_only_that_node_and_is_explained() {
     let says = |part: &str| assert!(sentence.contains(part), "{part:?} is not said in: {sentence}");
     says("The node may not go on: ");
     says("Input/output error");
-    says("check the disk");
+    says("which may be the disk that holds");
     says(&cluster.data(1).display().to_string());
     let whole = fs::read_to_string(log).expect("there is a log");
     assert!(!whole.contains("panicked"), "{whole}");

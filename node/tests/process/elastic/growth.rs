@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use futures::{StreamExt as _, stream};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -76,6 +77,10 @@ async fn make_history(site: &Site) -> u64 {
     for account in [HISTORIAN, HISTORIAN + 1] {
         open_account(&api, account).await;
     }
+    // A batch leaves only one line, and the statement is to be longer than a page.
+    let path = format!("/v1/accounts/{HISTORIAN}/deposit");
+    let deposit = |n: u32| api.ok("POST", &path, json!({"amount": 100, "reference": format!("line-{n}")}));
+    stream::iter(0..1_000).map(deposit).buffer_unordered(20).count().await;
     for (call, account) in (0..120).zip([HISTORIAN, HISTORIAN + 1].into_iter().cycle()) {
         api.ok("POST", &format!("/v1/markets/{market}/orders"), orders(account, call, 100)).await;
     }
