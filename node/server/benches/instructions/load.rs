@@ -69,8 +69,7 @@ impl Load {
         let clients = 1..=exchange.scaled(CLIENTS);
         let (bets, busy_seconds) = period(async {
             let bets = match self {
-                // With fewer, the allocator's slow paths make two runs differ.
-                Self::Lone => vec![exchange.one_at_a_time(1, 1_500, 1).await?],
+                Self::Lone => vec![exchange.one_at_a_time(1, 300, 1).await?],
                 Self::Concurrent => try_join_all(clients.map(|client| exchange.in_a_loop(client, 50))).await?,
                 Self::Batch => vec![exchange.one_at_a_time(1, 90, BATCH).await?],
                 Self::Mix => try_join_all(clients.map(|client| exchange.trade(client, 2))).await?,

@@ -10,7 +10,16 @@ use std::{
 use stakehold_common::sys::allocator::Allocator;
 use tokio::time::Instant;
 
-pub const OPTIONS: [&str; 3] = ["--zero-before=begin_period", "--dump-before=end_period", "--collect-systime=yes"];
+pub const OPTIONS: &[&str] = &[
+    "--zero-before=begin_period",
+    "--dump-before=end_period",
+    "--collect-systime=yes",
+    // The allocator's slow paths are left out. They depend on the heap's layout, which differs between runs.
+    "--toggle-collect=_mi_malloc_generic",
+    "--toggle-collect=mi_free_generic_*",
+    "--toggle-collect=_mi_page_retire*",
+    "--collect-atstart=yes",
+];
 
 /// Gives `work` a profile of its own, and returns its duration in virtual seconds.
 pub async fn period<T>(work: impl Future<Output = T>) -> (T, f64) {
